@@ -14,6 +14,7 @@ interface AppLock {
   app: string;
   lock: Lock;
   performer: Performer;
+  hasWaited: boolean;
 }
 
 /** The locks of an operation: its own app, the source app of its data, and any `alongside` apps. */
@@ -93,7 +94,8 @@ async function acquireAppLock(deps: EngineContext, app: string, request: Operati
       },
     ),
   );
-  return { app, lock, performer: deps.performerFor({ app, id: requestId, fence: lock.fence }) };
+  const performer = deps.performerFor({ app, id: requestId, fence: lock.fence });
+  return { app, lock, performer, hasWaited: waiting !== undefined };
 }
 
 /**

@@ -36,6 +36,8 @@ export interface AppOperation {
   emit: EmitProgress;
   /** True if only the plan was requested. */
   dryRun: boolean;
+  /** True if another operation held the app's lock first. */
+  hasWaited?: boolean;
   /** See `OperationRequest`. */
   discardsWrites?: boolean | undefined;
   refusesDataRisks?: boolean | undefined;
@@ -134,6 +136,7 @@ export async function runOperation(
       signal,
       emit,
       dryRun,
+      hasWaited: own.hasWaited,
       discardsWrites: request.discardsWrites,
       refusesDataRisks: request.refusesDataRisks || deployScope !== undefined,
       caller: request.caller,

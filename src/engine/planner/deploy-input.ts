@@ -8,6 +8,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
+import type { Action, MoveEstimate, Plan } from '../plan.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
 
 /** The data with which the volumes of a release start. */
@@ -24,6 +25,19 @@ export type ReleaseData =
    * lease.
    */
   | { from: 'replicas'; fence?: FenceAction | undefined };
+
+/** The data that the running release has written into its directory, or still may. */
+export interface WritesFinding {
+  /** Set if the deploy leaves such data behind. It is the plan's first warning. */
+  warning?: Problem;
+  /** The action that checks the directory again before the commit, and the node that has it. */
+  recheck?: { node: string; action: Action };
+}
+
+/** The findings of `Up` about the new record, for the plan's summary and its last warnings. */
+export interface RecordReview extends Pick<NonNullable<Plan['summary']>, 'dns' | 'undecidedLabels'> {
+  warnings: readonly Problem[];
+}
 
 /** The input from which a deploy is planned. */
 export interface DeployInput {
@@ -74,6 +88,17 @@ export interface DeployInput {
   live: readonly string[];
   /** Warnings from the caller's own checks. The plan lists them after the planner's. */
   warnings?: readonly Problem[];
+  /** Warnings that the plan lists after those about anonymous volumes. */
+  lastWarnings?: readonly Problem[];
+  /** Hides other owners' apps in the warnings, except in those of `review`. */
+  redact?: ((warning: Problem) => Problem) | undefined;
+  review?: RecordReview | undefined;
+  writes?: WritesFinding;
+  /** The last snapshots of earlier volumes with the release's names, to save as safety snapshots. */
+  lastStates?: readonly { node: string; name: string }[];
+  /** Whether the last step checks that the app could fail over to its slave. */
+  checksSlave?: boolean;
+  expected?: MoveEstimate | undefined;
   /** Milliseconds since the epoch. */
   now: number;
 }

@@ -28,7 +28,9 @@ import {
   addAdmit,
   addCleanup,
   addHaltAfterScripts,
+  addLastStateSaving,
   addPrune,
+  addSlaveCheck,
   addSlaveFetch,
   addSlaveImages,
   addStart,
@@ -51,15 +53,12 @@ export interface DeployPlan extends Plan {
  * current data, snapshots or replicas.
  */
 export function planDeploy(input: DeployInput): DeployPlan {
-  const { identity, record, survey, data, target } = input;
+  const { identity, record, survey, data, target, writes, review, expected } = input;
   const { name } = identity;
   const { master } = record;
   const old = input.existing?.record;
 
-  assertQuorumReachable(input);
-  assertVolumeDrivers(input);
-  assertCopiesStayOnNode(input);
-  if (runsScript(input)) assertScriptCanRun({ name, record }, 'update.sh');
+  assertDeployable(input);
   const partial = findPartialDeploy(input);
   const startFirstOrReason = partial ? undefined : chooseStartFirst(input);
   const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
@@ -80,6 +79,10 @@ export function planDeploy(input: DeployInput): DeployPlan {
   let previousData: ReleaseSources['data'];
   if (partial) previousData = addPartialDeploy(steps, input, partial);
   else previousData = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
+  if (writes?.recheck) {
+    const { node, action } = writes.recheck;
+    steps.add(node, 'check that the previous release has left no data behind', action, 'again');
+  }
   steps.commit('record the release in Consul');
   const sideBySide = startFirst ?? partial?.startFirst;
   if (sideBySide) addRetire(steps, input, sideBySide);
@@ -91,6 +94,24 @@ export function planDeploy(input: DeployInput): DeployPlan {
     addPrune(steps, input, built);
     addSlaveImages(steps, input, built);
   });
+  addLastStateSaving(steps, input);
+  if (input.checksSlave) addSlaveCheck(steps, input);
+  const warnings = [
+    ...(writes?.warning ? [writes.warning] : []),
+    ...staysStoppedWarnings({ name, record }, old),
+    ...deployPlanWarnings(input),
+    ...volumeDriverWarnings(input),
+    ...dataPathWarnings(input),
+    ...(isServedByOtherNodes(input) ? [] : slowStopWarnings(steps.list, input.oldSurvey ?? survey)),
+    ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
+    ...balanceWarnings(input),
+    ...startFirstWarnings(input, startFirstOrReason),
+    ...(partial ? partialDeployWarnings(input, partial, steps.list) : []),
+    ...volumeInUseWarnings(steps.list, survey),
+    ...(input.warnings ?? []),
+    ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
+    ...(input.lastWarnings ?? []),
+  ];
   return {
     app: name,
     operation: target ? 'rollback' : 'deploy',
@@ -103,28 +124,31 @@ export function planDeploy(input: DeployInput): DeployPlan {
     runningCommit: old?.commit,
     steps: steps.list,
     parallel: steps.parallel,
-    warnings: [
-      ...staysStoppedWarnings({ name, record }, old),
-      ...deployPlanWarnings(input),
-      ...volumeDriverWarnings(input),
-      ...dataPathWarnings(input),
-      ...(isServedByOtherNodes(input) ? [] : slowStopWarnings(steps.list, input.oldSurvey ?? survey)),
-      ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
-      ...balanceWarnings(input),
-      ...startFirstWarnings(input, startFirstOrReason),
-      ...(partial ? partialDeployWarnings(input, partial, steps.list) : []),
-      ...volumeInUseWarnings(steps.list, survey),
-      ...(input.warnings ?? []),
-      ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
-    ],
+    warnings: [...(input.redact ? warnings.map(input.redact) : warnings), ...(review?.warnings ?? [])],
     ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
     ...(input.release.summary && {
-      summary: { ...input.release.summary, master, slave: record.slave, failover: describeFailover(record) },
+      summary: {
+        ...input.release.summary,
+        master,
+        slave: record.slave,
+        failover: describeFailover(record),
+        ...(review && { dns: review.dns, undecidedLabels: review.undecidedLabels }),
+      },
     }),
     ...(input.comparison && { services: serviceChangesOf(input, sideBySide?.services) }),
     ...(partial && { startFirstCandidates: partial.startFirstCandidates }),
+    ...(expected && { expected }),
     sources: { images: built, data: previousData },
   };
+}
+
+/** @throws CoveyError `refused` if no plan can deploy the release */
+export function assertDeployable(input: DeployInput): void {
+  const { identity, record } = input;
+  assertQuorumReachable(input);
+  assertVolumeDrivers(input);
+  assertCopiesStayOnNode(input);
+  if (runsScript(input)) assertScriptCanRun({ name: identity.name, record }, 'update.sh');
 }
 
 /** Returns the anonymous volumes of the running release that stay anonymous, as `service:/path`. */

@@ -1,7 +1,9 @@
 import { externalVolumes, referencedVolumes } from '../../app/claims.ts';
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
+import { projectOf } from '../../app/identity.ts';
 import { clearScopeOf } from '../../app/plain-project.ts';
+import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
 import { type AppSettings, isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
@@ -103,6 +105,30 @@ export function addSlaveImages(steps: PlanBuilder, input: DeployInput, built: st
   if (slave === null || !input.live.includes(slave)) return;
   const ready = addImages(steps, input, slave, { from: built }, 'ready');
   addPruneOn(steps, input, slave, { from: [built, ready], which: 'ready' });
+}
+
+export const SLAVE_CHECK_TITLE = 'check that the app could fail over to this node';
+
+/** Returns a survey that inspects no volume. */
+export const emptySurveyOf = (name: string) =>
+  ({ kind: 'survey', name, project: projectOf(name), volumes: [] as string[], replicas: false }) as const;
+
+/** Checks that the app could fail over. The step joins the parallel group before it, if there is one. */
+export function addSlaveCheck(steps: PlanBuilder, { identity, record, live }: DeployInput): void {
+  const { slave } = record;
+  if (slave === null || !live.includes(slave) || !automaticFailoverOf(record)) return;
+  const previous = steps.list.at(-1)?.id ?? '';
+  const id = steps.add(slave, SLAVE_CHECK_TITLE, { ...emptySurveyOf(identity.name), standby: {} }, 'standby');
+  steps.parallel.find((group) => group.includes(previous))?.push(id);
+}
+
+/** Without this step, the last states would fall under the retention of the app's new volumes. */
+export function addLastStateSaving(steps: PlanBuilder, { lastStates = [] }: DeployInput): void {
+  for (const [node, snapshots] of Map.groupBy(lastStates, (each) => each.node))
+    steps.add(node, 'save the last state of the earlier volumes as safety snapshots', {
+      kind: 'save-last-state',
+      snapshots: snapshots.map(({ name }) => name),
+    });
 }
 
 /**

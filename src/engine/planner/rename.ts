@@ -61,6 +61,7 @@ export function planRename(input: RenameInput): Plan {
     operation: 'rename',
     steps,
     warnings: [
+      ...(deploy.writes?.warning ? [deploy.writes.warning] : []),
       ...slowStopWarnings(steps, survey),
       ...clientCertificateWarnings(steps, { old, next: deploy.record }),
       ...(deploy.warnings ?? []),

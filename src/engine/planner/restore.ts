@@ -4,7 +4,7 @@ import { assertNotImporting, staysStoppedWarnings } from '../../app/stopped.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { BEFORE_RESTORE_LABEL } from '../../volumes/snapshot-name.ts';
+import { BEFORE_RESTORE_LABEL, BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
 import { slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
@@ -15,15 +15,19 @@ export interface RestoreInput extends VolumePlanInput {
   choices: readonly SnapshotChoice[];
   /** Names of the live members. */
   live: readonly string[];
+  /** Warnings from the caller's own checks. The plan lists them after the planner's. */
+  warnings?: readonly Problem[];
   /** Milliseconds since the epoch. */
   now: number;
 }
 
 /**
  * Plans to restore an app's volumes from snapshots while the app is stopped. The current data is
- * saved as safety snapshots with `label`.
+ * saved as safety snapshots.
+ * @param target the release whose snapshots are restored, if the operation is a rollback
  */
-export function planRestore(input: RestoreInput, label = BEFORE_RESTORE_LABEL): Plan {
+export function planRestore(input: RestoreInput, target?: AppRecord): Plan {
+  const label = target ? BEFORE_ROLLBACK_LABEL : BEFORE_RESTORE_LABEL;
   const { existing, choices, live } = input;
   const { name, record } = existing;
   // The import would start the app on the restored data if its final copy has already finished.
@@ -38,7 +42,8 @@ export function planRestore(input: RestoreInput, label = BEFORE_RESTORE_LABEL): 
   addSnapshotPromotion(steps, { record, choices, live });
   return {
     app: name,
-    operation: 'restore',
+    operation: target ? 'rollback' : 'restore',
+    ...(target && { target: target.deploy_id ?? '', current: record.deploy_id ?? '' }),
     steps: steps.list,
     warnings: restoreWarnings(input, steps, label),
     restores: choices.map(({ snapshot }) => snapshot.name),
@@ -59,6 +64,7 @@ export function restoreWarnings(
     ...outdatedReplicaWarnings({ record: existing.record, choices, live }),
     ...slowStopWarnings(steps.list, survey),
     ...volumeInUseWarnings(steps.list, survey),
+    ...(input.warnings ?? []),
   ];
 }
 
@@ -88,6 +94,7 @@ export function planRestoreToVolume(input: RestoreInput & { choice: SnapshotChoi
           ]
         : []),
       ...volumeInUseWarnings(steps.list, survey),
+      ...(input.warnings ?? []),
     ],
     restores: [choice.snapshot.name],
   };

@@ -1,6 +1,5 @@
 export { deployRelease } from './deploy/deploy-release.ts';
 export { failOverAutomatically } from './deploy/handler.ts';
-export { withRecordFields } from './deploy/record-fields.ts';
 export type { DeployDeps, ReleaseSpec } from './deploy/stages.ts';
 export { withDataFiles } from './deploy/writes-guard.ts';
 export type { AppsFeature } from './feature.ts';

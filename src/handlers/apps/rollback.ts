@@ -13,7 +13,6 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import { skipCommit } from '../follow/index.ts';
 import { findRollbackTarget, locateReleaseSnapshots, releaseSnapshotChoices } from '../releases/index.ts';
 import { assertVolumesNotShared } from '../volumes/index.ts';
@@ -105,11 +104,5 @@ async function planDataRollback(
   const replaced = choices.map(({ volume }) => volume);
   assertVolumesNotShared(existing, replaced, input.records);
   const located = await locateReleaseSnapshots(deps, existing, { target, choices }, signal);
-  const plan = planRestore({ ...input, choices: located, now: Date.now() }, BEFORE_ROLLBACK_LABEL);
-  return {
-    ...plan,
-    operation: 'rollback',
-    target: target.record.deploy_id ?? '',
-    current: record.deploy_id ?? '',
-  };
+  return planRestore({ ...input, choices: located, now: Date.now() }, target.record);
 }

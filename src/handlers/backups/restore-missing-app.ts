@@ -17,7 +17,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
-import { deployRelease, withRecordFields } from '../apps/index.ts';
+import { deployRelease } from '../apps/index.ts';
 import { restoredProtection } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
@@ -78,38 +78,35 @@ export async function createAppFromBackup(
       deps,
       { ...commonRequestFields(call, request, emit), app, kind: 'deploy' },
       (operation) =>
-        deployRelease(
-          { ...deps, peer },
-          withRecordFields(operation, recordFields),
-          async ({ existing, records }) => {
-            if (existing)
-              throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
-                hint: 'Run the command again to replace only its data with the backup.',
-              });
-            const defaultHost =
-              savedNameOf(backup) !== app
-                ? await defaultHostFor(deps.kv, { app, owner: undefined, records }, operation.signal)
-                : undefined;
-            const { warnings, ...described } = describeRestoredApp({
-              app,
-              backup,
-              record,
-              records,
-              defaultHost,
+        deployRelease({ ...deps, peer }, operation, async ({ existing, records }) => {
+          if (existing)
+            throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
+              hint: 'Run the command again to replace only its data with the backup.',
             });
-            warn(warnings);
-            return {
-              ...described,
-              protection: restoredProtection(record, savedNameOf(backup) !== app),
-              ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
-              goal: record.protection_goal,
-              images: backupImages,
-              // A copy is made in order to run, whatever the state of the original was.
-              stopped: backup.app === app ? record.stopped : undefined,
-              data: { from: 'snapshots', choices },
-            };
-          },
-        ),
+          const defaultHost =
+            savedNameOf(backup) !== app
+              ? await defaultHostFor(deps.kv, { app, owner: undefined, records }, operation.signal)
+              : undefined;
+          const { warnings, ...described } = describeRestoredApp({
+            app,
+            backup,
+            record,
+            records,
+            defaultHost,
+          });
+          warn(warnings);
+          return {
+            ...described,
+            protection: restoredProtection(record, savedNameOf(backup) !== app),
+            ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
+            goal: record.protection_goal,
+            images: backupImages,
+            // A copy is made in order to run, whatever the state of the original was.
+            stopped: backup.app === app ? record.stopped : undefined,
+            data: { from: 'snapshots', choices },
+            recordFields,
+          };
+        }),
     );
     isRestored = !planOnly;
   } finally {

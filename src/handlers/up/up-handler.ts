@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Tenant } from '../../access/people.ts';
 import { type Identity, namedAppSource, normaliseRepo } from '../../app/identity.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
@@ -10,10 +11,14 @@ import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/setting
 import { defaultHostFor } from '../../cluster/base-domain.ts';
 import { assertSettingsSupported, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
-import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
+import {
+  type AppRecords,
+  assertRecordReadable,
+  type ExistingRecord,
+  loadRecords,
+} from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
-import { recordUpdateOf } from '../../engine/operations/change.ts';
 import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
 import { assertMaster, liveMember } from '../../engine/operations/placement.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -30,7 +35,6 @@ import {
   deployRelease,
   type ReleaseSpec,
   withDataFiles,
-  withRecordFields,
 } from '../apps/index.ts';
 import { assertServesSites, protectionWithSites } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
@@ -71,7 +75,7 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
       const record = records.readable.find(({ name }) => name === app)?.record;
       // A repeated request may no longer be valid, for example because it has removed its domain.
       const isRepeated = record?.deploy_id === baseRequest.requestId;
-      // This is repeated under the lock. A request that fails here leaves no lock and no history.
+      // A request that fails here leaves no lock and no history.
       const resolved = isRepeated ? undefined : await resolveUp(deps, request, records, baseRequest);
       if (
         record &&
@@ -84,7 +88,19 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
         return changeReplica(deps, { ...baseRequest, app }, { master, slave, goalOf });
       }
       await runOperation(deps, { ...baseRequest, app, kind: 'deploy' }, (operation) =>
-        deployWithSettings(deps, request, operation, baseRequest.by),
+        deployRelease(deps, operation, async (locked) => {
+          // Resolve again only if the request has waited for the lock, or if the cluster has changed.
+          const isCurrent =
+            resolved &&
+            !operation.hasWaited &&
+            isDeepStrictEqual([locked.records, locked.live], [records, liveMemberNames(resolved.members)]);
+          const current = isCurrent ? resolved : await resolveUp(deps, request, locked.records, operation);
+          return completeSpec(deps, request, current, {
+            operation,
+            existing: locked.existing,
+            by: baseRequest.by,
+          });
+        }),
       );
     });
 }
@@ -127,46 +143,41 @@ async function changesOnlyProtection(
   return isSameUpload || (spec.commit || (await git.resolve(repo, branch, { signal }))) === record.commit;
 }
 
-async function deployWithSettings(
+/** Adds the parts that need the app's lock: data files, stored variables, and the review of the record. */
+async function completeSpec(
   deps: UpDeps,
   request: UpRequest,
-  operation: AppOperation,
-  by: string,
-): Promise<void> {
-  let resolved: ResolvedUp | undefined;
-  // The app's hosts are known only once the release is inspected, so their warnings are added last.
-  const execute: AppOperation['execute'] = async (plan, existing, change, deployId) => {
-    const { warnings = [] } = resolved ?? {};
-    const { domains: hosts = [], caddyfile = '' } = recordUpdateOf(change)?.record ?? {};
-    const newHosts = hosts.filter((host) => !existing?.record.domains.includes(host));
-    const { dns, warnings: dnsWarnings } = await deps.checkNewHosts(newHosts, { caddyfile });
-    const undecidedLabels = undecidedLabelsOf(
-      plan.summary?.siteLabels,
-      recordUpdateOf(change)?.record.protection,
-    );
-    const summary = plan.summary && { summary: { ...plan.summary, dns, undecidedLabels } };
-    const allWarnings = [...plan.warnings, ...warnings, ...dnsWarnings];
-    const { tenant, dryRun, signal } = operation;
-    if (!dryRun) assertServesSites(request.app, hosts, request.protect);
-    if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, request.app, tenant, signal);
-    const accepting = withRecordFields(operation, () => ({
-      accepted_warnings: acceptedWarningsAfter(request, allWarnings, existing?.record),
-    }));
-    await accepting.execute({ ...plan, ...summary, warnings: allWarnings }, existing, change, deployId);
+  resolved: ResolvedUp,
+  { operation, existing, by }: { operation: AppOperation; existing: ExistingRecord | undefined; by: string },
+): Promise<ReleaseSpec> {
+  const { app } = request;
+  const { tenant, dryRun, signal } = operation;
+  const { spec, owner, members } = resolved;
+  let { settings } = spec;
+  // An import copies directories only.
+  if (!request.import && !existing?.record.importing)
+    settings = await withDataFiles(deps, settings, { operation, existing, members });
+  if (request.variables) {
+    const { variables: current, ...others } = settings;
+    const scope = { app, owner: owner?.name };
+    const variables = await deps.variables.change(scope, current, request.variables, by, signal);
+    settings = { ...others, ...(variables && { variables }) };
+  }
+  return {
+    ...spec,
+    settings,
+    review: async (record, { summary }) => {
+      const newHosts = record.domains.filter((host) => !existing?.record.domains.includes(host));
+      const { dns, warnings } = await deps.checkNewHosts(newHosts, record);
+      if (!dryRun) assertServesSites(app, record.domains, request.protect);
+      if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, app, tenant, signal);
+      const undecidedLabels = undecidedLabelsOf(summary?.siteLabels, record.protection);
+      return { dns, undecidedLabels, warnings: [...resolved.warnings, ...warnings] };
+    },
+    recordFields: (_, plan) => ({
+      accepted_warnings: acceptedWarningsAfter(request, plan.warnings, existing?.record),
+    }),
   };
-  await deployRelease(deps, { ...operation, execute }, async ({ records, existing }) => {
-    resolved = await resolveUp(deps, request, records, operation);
-    const { owner, members } = resolved;
-    const spec = { ...resolved.spec };
-    // An import copies directories only.
-    if (!request.import && !existing?.record.importing)
-      spec.settings = await withDataFiles(deps, spec.settings, { operation, existing, members });
-    if (!request.variables) return spec;
-    const { variables: current, ...settings } = spec.settings;
-    const scope = { app: request.app, owner: owner?.name };
-    const variables = await deps.variables.change(scope, current, request.variables, by, operation.signal);
-    return { ...spec, settings: { ...settings, ...(variables && { variables }) } };
-  });
 }
 
 /** Validates the request against the records and the nodes. It changes nothing. */

@@ -87,17 +87,6 @@ async function planFromSource(
     until,
     setVolumes: sourceRecord && periodicSetVolumesOf(sourceRecord),
   });
-  const plan = planRestoreInto({
-    ...found,
-    now,
-    holder: node,
-    onMaster: nodes.find((each) => each.node === master)?.snapshots ?? [],
-    choices: pairs.flatMap(({ source: volume, target }) =>
-      choices
-        .filter((choice) => choice.volume === volume)
-        .map(({ snapshot }) => ({ volume: target, snapshot })),
-    ),
-  });
   const variables = sourceRecord?.settings?.variables?.version;
   const warnings = [
     ...volumePairWarnings(existing, pairs, { app: source, variables }),
@@ -110,7 +99,18 @@ async function planFromSource(
       }),
     ),
   ];
-  return { ...plan, warnings: [...plan.warnings, ...warnings] };
+  return planRestoreInto({
+    ...found,
+    warnings,
+    now,
+    holder: node,
+    onMaster: nodes.find((each) => each.node === master)?.snapshots ?? [],
+    choices: pairs.flatMap(({ source: volume, target }) =>
+      choices
+        .filter((choice) => choice.volume === volume)
+        .map(({ snapshot }) => ({ volume: target, snapshot })),
+    ),
+  });
 }
 
 /** Another app may have a volume whose custom name starts with the destroyed app's project. */

@@ -52,8 +52,7 @@ async function planRestoreRequest(
   if (to !== '') assertVolumeNameUnused(to, found.records);
   const now = Date.now();
   const { choices, warnings } = await findSnapshots(deps, request, found, now);
-  const plan = planChosenRestore(to, { ...found, choices, now });
-  return { ...plan, warnings: [...plan.warnings, ...warnings] };
+  return planChosenRestore(to, { ...found, choices, warnings, now });
 }
 
 function planChosenRestore(to: string, input: MasterPlanInput & RestoreInput): Plan {

@@ -6,14 +6,13 @@ import type { PlannedRelease } from './plan.ts';
 import type { PlacedDeploy } from './stages.ts';
 
 /** Describes what the engine writes in the commit, and what it checks again beforehand. */
-export function recordUpdateFor(deploy: PlacedDeploy, { input, plan }: PlannedRelease): RecordUpdate {
+export function recordUpdateFor(deploy: PlacedDeploy, { input, plan, record }: PlannedRelease): RecordUpdate {
   const { operation, old, records, live, course, viewer, owner, hasRun, releases } = deploy;
-  const { record } = input;
   const { takes, driver } = deploy.release;
   const stepOnMaster = (kind: ActionKind) =>
     plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';
   return {
-    record,
+    record: { ...record, ...deploy.spec.recordFields?.(record, plan) },
     release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
     unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
     ...(owner &&

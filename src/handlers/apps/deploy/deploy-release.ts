@@ -12,13 +12,12 @@ import { assertNoPendingRename } from '../../../engine/operations/pending-rename
 import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/index.ts';
-import { withSlaveCheck, withSlaveWarning } from '../standby/slave-check.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { recordUpdateFor } from './commit.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { assertLabelsSupported } from './label-support.ts';
-import { planRelease, redactWarnings } from './plan.ts';
+import { planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
@@ -31,7 +30,6 @@ import type {
   RequestedDeploy,
 } from './stages.ts';
 import { admitWitnesses } from './witnesses.ts';
-import { guardReleaseWrites } from './writes-guard.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
 type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
@@ -91,13 +89,8 @@ export async function deployRelease(
     imagesAction = imageVolumesAction(admitted);
     const placed = imagesAction ? await prepareImages(admitted, imagesAction, admit) : admitted;
 
-    const planned = await planRelease(deps, placed);
-    const guarded = await guardReleaseWrites(deps, planned.plan, { ...placed, input: planned.input });
-    const next = { name: app, record: placed.record, needs: placed.release.host };
-    let checked = withSlaveCheck(guarded, next, placed.live);
-    if (dryRun && next.needs && placed.live.includes(next.record.slave ?? ''))
-      checked = await withSlaveWarning(operation, checked, next, signal);
-    plan = tenantView ? redactWarnings(checked, tenantView) : checked;
+    const planned = await planRelease(deps, placed, tenantView);
+    plan = planned.plan;
     update = recordUpdateFor(placed, planned);
   } catch (error) {
     if (imagesAction) await operation.forget(master, IMAGE_VOLUMES_TITLE, imagesAction);

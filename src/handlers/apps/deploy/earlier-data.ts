@@ -1,7 +1,6 @@
+import type { AppRecord } from '../../../app/record.ts';
 import { restoreCommandOf } from '../../../app/suggested-commands.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
-import type { Step } from '../../../engine/plan.ts';
-import type { DeployPlan } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -18,27 +17,16 @@ import type { DeployDeps } from './stages.ts';
 type LastState = SnapshotName & { node: string };
 
 /**
- * Completes the plan of a deploy that reuses the name of a removed volume, such as that of a
- * destroyed app. The last state of that volume would fall under the app's retention if it is a plain
- * snapshot, so the plan saves it as a safety snapshot. An app with settings also gets a warning.
- * The record gets the dates of those states, so that no failover starts from the earlier data.
+ * Finds the last states of removed volumes whose names a deploy reuses, such as those of a destroyed
+ * app. Returns the plain snapshots among them, a warning for an app with settings, and the record to
+ * commit. It has the dates of those states, so that no failover starts from the earlier data.
  */
-export async function withEarlierData(
+export async function findEarlierData(
   deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
-  { input, plan }: { input: DeployInput; plan: DeployPlan },
+  input: DeployInput,
   { signal, dryRun }: Pick<AppOperation, 'signal' | 'dryRun'>,
-): Promise<{ input: DeployInput; plan: DeployPlan }> {
+): Promise<{ lastStates: LastState[]; warnings: Problem[]; record: AppRecord }> {
   const states = await findLastStates(deps, input, signal);
-  const plain = states.filter(({ kind }) => kind === 'plain');
-  const steps = [...Map.groupBy(plain, ({ node }) => node)].map(
-    ([node, snapshots]): Step => ({
-      id: `save-last-state@${node}`,
-      node,
-      title: 'save the last state of the earlier volumes as safety snapshots',
-      afterCommit: true,
-      action: { kind: 'save-last-state', snapshots: snapshots.map(({ name }) => name) },
-    }),
-  );
   const added = states
     .map(({ volume, at }) => ({ volume, until: Math.ceil((at ?? 0) / 1000) }))
     // A date from a wrong clock would also cover the new app's snapshots.
@@ -49,12 +37,9 @@ export async function withEarlierData(
   );
   const earlier = [...retained, ...added];
   return {
-    input: earlier.length === 0 ? input : { ...input, record: { ...input.record, earlier_data: earlier } },
-    plan: {
-      ...plan,
-      steps: [...plan.steps, ...steps],
-      warnings: [...plan.warnings, ...earlierDataWarnings(input, states, dryRun)],
-    },
+    lastStates: states.filter(({ kind }) => kind === 'plain'),
+    warnings: earlierDataWarnings(input, states, dryRun),
+    record: earlier.length === 0 ? input.record : { ...input.record, earlier_data: earlier },
   };
 }
 

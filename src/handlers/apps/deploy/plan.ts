@@ -2,32 +2,38 @@ import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { hasSameImageInputs } from '../../../app/settings/settings.ts';
 import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
 import { surveyAdditionalNodes } from '../../../engine/operations/survey.ts';
-import type { Plan } from '../../../engine/plan.ts';
-import { type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
+import { assertDeployable, type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import type { Problem } from '../../../lib/problem.ts';
 import { locateImages, rolledBackSettingWarnings } from '../../releases/index.ts';
 import { createAppVariables, secretWarnings } from '../../secrets/index.ts';
+import { blockedSlaveWarnings } from '../standby/slave-check.ts';
 import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
-import { withEarlierData } from './earlier-data.ts';
+import { findEarlierData } from './earlier-data.ts';
 import { estimateMove } from './move-estimate.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
+import { guardReleaseWrites } from './writes-guard.ts';
 
 export interface PlannedRelease {
   input: DeployInput;
   plan: DeployPlan;
+  /** The record to commit. */
+  record: AppRecord;
 }
 
 /** Completes the planner's input and returns the plan. A failover queries no other node for it. */
 export async function planRelease(
   deps: DeployDeps,
   deploy: PlacedDeploy & Pick<DeployInput, 'prepared'>,
+  tenantView: TenantView | undefined,
 ): Promise<PlannedRelease> {
   const { operation, spec, existing, old, others, live, release, record, volumes, first, survey } = deploy;
   const { name } = spec.identity;
@@ -90,26 +96,32 @@ export async function planRelease(
     now: Date.now(),
   };
   const input = { ...gathered, comparison: await compareWithRunning(deps, deploy, gathered) };
-  const planned = await withEarlierData(deps, { input, plan: planDeploy(input) }, operation);
-  if (!old || !deploy.oldSurvey || !operation.dryRun) return planned;
-  return {
-    input,
-    plan: { ...planned.plan, expected: await estimateMove(deps, operation, { old, record, survey }) },
-  };
+  // A release that cannot be deployed needs no further checks, and no consent to discard writes.
+  assertDeployable(input);
+  const earlier = await findEarlierData(deps, input, operation);
+  const isDryMove = old && deploy.oldSurvey && operation.dryRun;
+  const expected = isDryMove ? await estimateMove(deps, operation, { old, record, survey }) : undefined;
+  const writes = await guardReleaseWrites(deps, { ...deploy, input });
+  const slaveWarnings =
+    operation.dryRun && release.host && live.includes(record.slave ?? '')
+      ? await blockedSlaveWarnings(operation, { name, record, needs: release.host }, signal)
+      : [];
+  const plan = planDeploy({
+    ...input,
+    lastStates: earlier.lastStates,
+    expected,
+    writes,
+    checksSlave: true,
+    lastWarnings: [...earlier.warnings, ...slaveWarnings],
+    redact: tenantView && ((warning) => redactWarning(warning, tenantView)),
+    review: await spec.review?.(record, release),
+  });
+  return { input, plan, record: earlier.record };
 }
 
-/** Returns the plan with other owners' apps hidden in its warnings. */
-export function redactWarnings(plan: Plan, tenantView: TenantView): Plan {
-  return {
-    ...plan,
-    // Kind, reason and severity are fixed values, even if another app has a volume of that name.
-    warnings: plan.warnings.map(({ kind, reason, severity, ...texts }) => ({
-      kind,
-      reason,
-      severity,
-      ...mapMessageStrings(texts, tenantView.redact),
-    })),
-  };
+/** Kind, reason and severity are fixed values, even if another app has a volume of that name. */
+function redactWarning({ kind, reason, severity, ...texts }: Problem, { redact }: TenantView): Problem {
+  return { kind, reason, severity, ...mapMessageStrings(texts, redact) };
 }
 
 /** Returns the images to reuse and a node that has them, or null to build and pull all images. */

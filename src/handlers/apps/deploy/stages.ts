@@ -11,7 +11,8 @@ import type { Member } from '../../../consul/members.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
-import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import type { Plan } from '../../../engine/plan.ts';
+import type { DeployInput, RecordReview } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import type { AppNeeds, AppNodes } from '../../../placement/candidates.ts';
 import type { Vault } from '../../secrets/index.ts';
@@ -73,6 +74,10 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   listsProblems?: boolean | undefined;
   /** The nodes that have the release's files, if no record names them. */
   ran?: ObtainReleaseInput['fetch']['ran'];
+  /** Checks the new record as the last thing before the plan is made. It may refuse the deploy. */
+  review?(record: AppRecord, release: Release): Promise<RecordReview>;
+  /** Returns further fields of the record to commit. */
+  recordFields?(record: AppRecord, plan: Plan): Partial<AppRecord>;
 }
 
 /** A deploy before its first step. Each phase returns its input with its own findings added. */

@@ -14,8 +14,8 @@ import {
 import type { Member } from '../../../consul/members.ts';
 import { writesResult } from '../../../engine/actions/writes.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
-import type { Plan, Step } from '../../../engine/plan.ts';
-import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import type { DeployInput, WritesFinding } from '../../../engine/planner/deploy-input.ts';
+import { serviceChangesOf } from '../../../engine/planner/partial.ts';
 import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { DATA_FILES_CAPABILITY } from '../../../observed/facts.ts';
@@ -41,23 +41,22 @@ export const olderNodes = ({ gossip }: GuardDeps, members: readonly Member[]): s
     .map(({ member }) => member.name);
 
 /**
- * Checks that a plan leaves no data behind in the running release. If the request accepts that, or
- * only asks for the plan, the returned plan has a warning instead.
+ * Checks that an operation leaves no data behind in the running release. If the request accepts that,
+ * or only asks for the plan, the result has a warning instead.
  * @throws CoveyError `refused`, with the reason `unprotected-writes`
  */
 export async function guardReleaseWrites(
   deps: GuardDeps,
-  plan: Plan,
   { operation, existing, members, input }: Replacement,
-): Promise<Plan> {
-  if (existing === undefined || existing.record.importing) return plan;
+): Promise<WritesFinding> {
+  if (existing === undefined || existing.record.importing) return {};
   const { name, record } = existing;
   const isAdoption = !areWritesGuarded(record);
-  if (isAdoption && !(input && areWritesGuarded(input.record))) return plan;
+  if (isAdoption && !(input && areWritesGuarded(input.record))) return {};
   // An adoption always shows its plan and asks.
   const isAccepted = operation.discardsWrites || isAdoption;
-  const accept = (writes: ReleaseWrites): Plan => {
-    if (writes.paths.length === 0) return plan;
+  const accept = (writes: ReleaseWrites): WritesFinding => {
+    if (writes.paths.length === 0) return {};
     // With `refusesDataRisks`, the warning leads to a refusal that lists all risks.
     if (!operation.dryRun && !isAccepted && !operation.refusesDataRisks)
       throw unprotectedWritesError(name, writes);
@@ -66,31 +65,24 @@ export async function guardReleaseWrites(
       message: `${unprotectedWritesMessage(name, writes)} The files stay on ${record.master}, in ${deps.deployRoot}/.written.`,
       fix: (isAdoption ? adoptionFix : unprotectedWritesFix)(name, writes),
     });
-    return { ...plan, warnings: [warning, ...plan.warnings] };
+    return { warning };
   };
   if (input?.data.from === 'replicas') return accept(reportedWritesOf(deps.memory.nodes(), existing));
   const older = olderNodes(deps, members);
-  if (older.includes(record.master)) return plan;
+  if (older.includes(record.master)) return {};
 
   const copied = input ? newDataVolumes(input).flatMap(({ path, copy }) => (copy ? [path.path] : [])) : [];
   const except = [...copied, ...(input?.release.summary?.disposablePaths ?? [])].filter(isSourcePath);
-  const kept = plan.services?.flatMap(({ service, change }) => (change === 'kept' ? [service] : []));
+  const services = input && serviceChangesOf(input);
+  const kept = services?.flatMap(({ service, change }) => (change === 'kept' ? [service] : []));
   const releaseDir = deployDirectory(deps.deployRoot, name, record);
   const action = { kind: 'writes', folder: releaseDir, except, ...(kept && { kept }) } as const;
   const { writes } = writesResult.parse(await operation.prepare(record.master, TITLE, action));
-  if (writes === undefined) return plan;
+  if (writes === undefined) return {};
   // An older peer could not recover a journal that has this step.
   if (writes.paths.length > 0 || isAccepted || older.length > 0) return accept(writes);
   // The app may write during the build, or only when it is stopped.
-  const recheck: Step = {
-    id: `writes-again@${record.master}`,
-    node: record.master,
-    title: 'check that the previous release has left no data behind',
-    afterCommit: false,
-    action: { ...action, rejectsFor: name },
-  };
-  const commit = plan.steps.findIndex(({ action: { kind } }) => kind === 'commit');
-  return { ...plan, steps: plan.steps.toSpliced(commit, 0, recheck) };
+  return { recheck: { node: record.master, action: { ...action, rejectsFor: name } } };
 }
 
 const isSourcePath = (path: string): boolean => isFilesystemPath(path) && !isHostPath(path);

@@ -91,6 +91,7 @@ export async function planRenamedRelease(
     node: old.master,
     services: listed?.services ?? runningImagesOf(survey),
   };
+  const writes = await guardReleaseWrites(deps, { operation, existing, members: requested.members });
   const plan = planRename({
     rename,
     old,
@@ -116,13 +117,13 @@ export async function planRenamedRelease(
       releases: [],
       live: nodes,
       warnings,
+      writes,
       now: Date.now(),
     },
   });
   // The release replaces its own entry, so a rollback still returns to the release before it.
   const releases = [...stored.filter((each) => !isCurrent(each)), { record, images, ended: null }];
-  const guarded = await guardReleaseWrites(deps, plan, { operation, existing, members: requested.members });
-  return { plan: guarded, record, releases };
+  return { plan, record, releases };
 }
 
 /** Returns the state of the new compose project once the volumes have been copied. */

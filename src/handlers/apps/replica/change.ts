@@ -28,7 +28,7 @@ import type { Problem } from '../../../lib/problem.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { separationWarnings } from '../../../placement/sharing.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
-import { checkProposedSlave, withSlaveWarning } from '../standby/slave-check.ts';
+import { blockedSlaveWarnings, checkProposedSlave } from '../standby/slave-check.ts';
 import { assertReplicaPossible, copyReplica } from './copy.ts';
 
 export interface ReplicaChange {
@@ -152,9 +152,14 @@ async function attemptChange(deps: EngineContext, request: ReplicaRequest, chang
     const refusal = request.refusesDataRisks && dataRiskError(commit, existing);
     if (refusal) throw refusal;
     if (steps.length > 0) await assertReplicaPossible(runner, existing, change.slave);
-    const plan = { ...commit, steps: [...steps, ...commit.steps] };
     const next = { name: app, record: planned.record };
-    emitPlan(emit, dryRun && steps.length > 0 ? await withSlaveWarning(runner, plan, next, signal) : plan);
+    const blocked = dryRun && steps.length > 0 ? await blockedSlaveWarnings(runner, next, signal) : [];
+    // The user sees the copy and the commit as one plan.
+    emitPlan(emit, {
+      ...commit,
+      steps: [...steps, ...commit.steps],
+      warnings: [...commit.warnings, ...blocked],
+    });
     if (dryRun) return undefined;
     const sentBytes = await copyReplica(runner, { name: app, to: change.slave, steps });
     if (steps.length > 0 && automaticFailoverOf(planned.record)) {

@@ -20,7 +20,6 @@ import type { StreamHandler } from '../../../rpc/handler.ts';
 import { loadFollow } from '../../follow/index.ts';
 import { loadAppOwner } from '../../tenants/index.ts';
 import { deployRelease } from '../deploy/deploy-release.ts';
-import { withRecordFields } from '../deploy/record-fields.ts';
 import type { DeployDeps } from '../deploy/stages.ts';
 import { type RequestedSource, requestedSource } from './requested-source.ts';
 
@@ -55,11 +54,8 @@ async function deployFromSource(
   operation: AppOperation,
 ): Promise<void> {
   const { app, signal, emit } = operation;
-  let requested: RequestedSource | undefined;
-  const recordFields = () => (requested?.formerSources ? { former_sources: requested.formerSources } : {});
-  await deployRelease(deps, withRecordFields(operation, recordFields), async ({ records }) => {
-    requested = await resolveChange(deps, request, records, operation);
-    const { identity, settings } = requested;
+  await deployRelease(deps, operation, async ({ records }) => {
+    const { identity, settings, formerSources } = await resolveChange(deps, request, records, operation);
     const { record: before } = findApp(records, app);
     const after = { repo_url: identity.repoUrl, branch: identity.branch, settings };
     const follow = await loadFollow(deps.kv, app, signal);
@@ -75,6 +71,7 @@ async function deployFromSource(
       update: request.update,
       images: null,
       data: { from: 'volumes' },
+      recordFields: () => (formerSources ? { former_sources: formerSources } : {}),
     };
   });
 }

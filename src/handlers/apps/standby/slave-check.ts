@@ -1,17 +1,12 @@
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
-import { projectOf } from '../../../app/identity.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import type { NamedRecord } from '../../../app/record.ts';
 import { type StandbyObstacle, standbyWarning, surveyResult } from '../../../engine/actions/survey.ts';
 import type { BackgroundRunner } from '../../../engine/operations/background-preparation.ts';
-import type { Plan } from '../../../engine/plan.ts';
+import { emptySurveyOf, SLAVE_CHECK_TITLE } from '../../../engine/planner/release-steps.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
-
-const TITLE = 'check that the app could fail over to this node';
-
-const surveyOf = (name: string) =>
-  ({ kind: 'survey', name, project: projectOf(name), volumes: [] as string[], replicas: false }) as const;
+import type { Problem } from '../../../lib/problem.ts';
 
 /**
  * Returns why a node would refuse the app's failover if it were the slave. An older peer reports nothing.
@@ -23,24 +18,26 @@ export async function checkProposedSlave(
   { name, record, needs }: NamedRecord & { needs?: HostNeeds | undefined },
 ): Promise<StandbyObstacle | undefined> {
   const proposed = { record: JSON.stringify({ ...record, slave }), ...(needs && { needs }) };
-  const result = await runner.prepare(slave, TITLE, { ...surveyOf(name), standby: { proposed } });
+  const result = await runner.prepare(slave, SLAVE_CHECK_TITLE, {
+    ...emptySurveyOf(name),
+    standby: { proposed },
+  });
   return surveyResult.parse(result).proposalObstacle;
 }
 
 /**
- * Adds a warning to the plan of a dry run if the record's slave would refuse a failover.
+ * Returns a warning for the plan of a dry run if the record's slave would refuse a failover.
  * @param needs can be omitted for the running release, which the master then describes
  */
-export async function withSlaveWarning(
+export async function blockedSlaveWarnings(
   runner: Pick<BackgroundRunner, 'prepare'>,
-  plan: Plan,
   { name, record, needs }: NamedRecord & { needs?: HostNeeds | undefined },
   signal: AbortSignal,
-): Promise<Plan> {
+): Promise<Problem[]> {
   const { master, slave } = record;
-  if (slave === null || !automaticFailoverOf(record)) return plan;
+  if (slave === null || !automaticFailoverOf(record)) return [];
   const readFromMaster = async () => {
-    const action = { ...surveyOf(name), releaseNeeds: true };
+    const action = { ...emptySurveyOf(name), releaseNeeds: true };
     return surveyResult.parse(await runner.prepare(master, 'read the needs of the release', action))
       .releaseNeeds;
   };
@@ -57,7 +54,7 @@ export async function withSlaveWarning(
     const cause = singleLine(`the check of the slave ${slave} failed: ${asCoveyError(thrown).message}`);
     obstacle = { cause, fix: `Run \`covey node doctor ${slave}\`.` };
   }
-  return obstacle ? { ...plan, warnings: [...plan.warnings, standbyWarning(slave, obstacle)] } : plan;
+  return obstacle ? [standbyWarning(slave, obstacle)] : [];
 }
 
 /**
@@ -74,18 +71,4 @@ export async function chooseWithReadySlave<Choice extends { slave: string }>(
     if (!choice.slave || blockedSlaves.includes(choice.slave) || !(await isBlocked(choice))) return choice;
     blockedSlaves.push(choice.slave);
   }
-}
-
-/** Adds the check of the slave to a deploy's last steps, which run in parallel after the commit. */
-export function withSlaveCheck(plan: Plan, { name, record }: NamedRecord, live: readonly string[]): Plan {
-  const { slave: node } = record;
-  if (node === null || !live.includes(node) || !automaticFailoverOf(record)) return plan;
-  const action = { ...surveyOf(name), standby: {} };
-  const step = { id: `survey-standby@${node}`, node, title: TITLE, afterCommit: true, action };
-  const last = plan.steps.at(-1)?.id ?? '';
-  return {
-    ...plan,
-    steps: [...plan.steps, step],
-    parallel: (plan.parallel ?? []).map((ids) => (ids.includes(last) ? [...ids, step.id] : ids)),
-  };
 }

@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import { assertReplicas } from '../../../../src/engine/operations/placement.ts';
-import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../src/engine/planner/deploy-input.ts';
-import { withEarlierData } from '../../../../src/handlers/apps/deploy/earlier-data.ts';
+import { findEarlierData } from '../../../../src/handlers/apps/deploy/earlier-data.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { full, input } from '../../engine/planner/cases.ts';
 
@@ -16,7 +15,7 @@ async function recordAfter(deploy: DeployInput) {
   const peer = fakePeers({ Snapshots: async () => ({ snapshots: [snapshot] }) });
   const deps = { peer, timeouts: { observe: 1_000 } } as never;
   const options = { signal: new AbortController().signal, dryRun: false };
-  return (await withEarlierData(deps, { input: deploy, plan: planDeploy(deploy) }, options)).input.record;
+  return (await findEarlierData(deps, deploy, options)).record;
 }
 
 it('the snapshots of a volume that is declared again are no replicas, also after the next deploy', async () => {

@@ -239,6 +239,17 @@ describe('Up', () => {
     expect(cluster.locked).toEqual([]);
   });
 
+  test('uses the record under the lock if it has changed since the request was resolved', async () => {
+    const cluster = createCluster({ shop });
+    const { acquire } = cluster.deps;
+    cluster.deps.acquire = (...args) => {
+      cluster.kv.write('app/shop', JSON.stringify({ ...shop, master: 'n1', commit: UPLOADED }));
+      return acquire(...args);
+    };
+    await cluster.up({});
+    expect(cluster.fetched()).toMatchObject({ node: 'n1', commit: UPLOADED });
+  });
+
   test('lists the warnings that an earlier request has accepted separately from the others', async () => {
     const planOf = async (record: object) =>
       (await createCluster({ shop: record }).up({})).find((message) => message.plan)?.plan;
@@ -529,6 +540,22 @@ describe("the name of a tenant's new app", () => {
     await cluster.up({ source: git }, agency);
     expect(cluster.fetched()).toMatchObject({ settings: { owner: 'agency' } });
   });
+
+  test.each([false, true])(
+    'is checked on the nodes again only after a wait for the lock (%s)',
+    async (waits) => {
+      const names: string[] = [];
+      const cluster = createCluster({}, { leftovers: { n3: names } });
+      const { acquire } = cluster.deps;
+      cluster.deps.acquire = (key, holder, options) => {
+        names.push('shop_data');
+        if (waits) options.onWaiting?.(undefined);
+        return acquire(key, holder, options);
+      };
+      const [result] = await Promise.allSettled([cluster.up({ source: git }, agency)]);
+      expect(result).toMatchObject(waits ? { reason: { code: 'conflict' } } : { status: 'fulfilled' });
+    },
+  );
 
   test('is not reserved by a plan, and is not checked on a node that is down', async () => {
     const cluster = createCluster({}, { leftovers, down: ['n3'] });

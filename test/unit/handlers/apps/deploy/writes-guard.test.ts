@@ -5,22 +5,16 @@ import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { withWritesConsent } from '../../../../../src/cli/discard-writes.ts';
 import { unprotectedWritesError } from '../../../../../src/cluster/release-writes.ts';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
-import type { Action, Plan } from '../../../../../src/engine/plan.ts';
+import type { Action } from '../../../../../src/engine/plan.ts';
+import { planDeploy } from '../../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../../src/engine/planner/deploy-input.ts';
 import { rollbackSettings } from '../../../../../src/handlers/apps/deploy/adoption.ts';
 import { guardReleaseWrites, withDataFiles } from '../../../../../src/handlers/apps/deploy/writes-guard.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakeMemory } from '../../../../support/memory.ts';
+import { input as deployInput } from '../../../engine/planner/cases.ts';
 
 const WRITES = { paths: ['./last order'], replaced: [] };
-const commit = {
-  id: 'commit@n1',
-  node: 'n1',
-  title: '',
-  afterCommit: false,
-  action: { kind: 'commit' },
-} as const;
-const PLAN: Plan = { app: 'shop', operation: 'deploy', steps: [commit], warnings: [] };
 const recordWith = (fields: object) =>
   recordSchema.parse({ repo_url: 'r', branch: 'b', master: 'n1', deploy_id: '1', settings: {}, ...fields });
 
@@ -58,7 +52,7 @@ function cluster({ found = { writes: WRITES }, record = {}, request, olderNode }
   return {
     prepared,
     guard: (input?: object) =>
-      guardReleaseWrites(deps, PLAN, { ...app, ...(input && { input: input as DeployInput }) }),
+      guardReleaseWrites(deps, { ...app, ...(input && { input: input as DeployInput }) }),
     settingsWith: (paths: object[]) => withDataFiles(deps, appSettingsSchema.parse({ paths }), app),
   };
 }
@@ -75,9 +69,10 @@ describe('an operation that replaces a release with unprotected writes', () => {
   });
 
   it.each([{ dryRun: true }, { discardsWrites: true }])('gets a warning with %j', async (request) => {
-    expect((await cluster({ request }).guard()).warnings).toMatchObject([
-      { reason: 'unprotected-writes', node: 'n1' },
-    ]);
+    expect((await cluster({ request }).guard()).warning).toMatchObject({
+      reason: 'unprotected-writes',
+      node: 'n1',
+    });
   });
 
   it("uses the lost master's last report in a failover, unless that is about another release", async () => {
@@ -85,25 +80,29 @@ describe('an operation that replaces a release with unprotected writes', () => {
     const { guard, prepared } = cluster();
     await expect(guard(failover)).rejects.toMatchObject({ reason: 'unprotected-writes' });
     expect(prepared).toEqual([]);
-    expect(await cluster({ record: { deploy_id: '2' } }).guard(failover)).toBe(PLAN);
+    expect(await cluster({ record: { deploy_id: '2' } }).guard(failover)).toEqual({});
   });
 
   it.each<Scenario>([{ record: { settings: null } }, { olderNode: 'n1' }])(
     'is not checked with %j',
     async (scenario) => {
       const { guard, prepared } = cluster(scenario);
-      expect([await guard(), prepared]).toEqual([PLAN, []]);
+      expect([await guard(), prepared]).toEqual([{}, []]);
     },
   );
 });
 
 it('a release that has no writes yet is checked again before the commit, if it has a writable mount', async () => {
-  const { steps } = await cluster({ found: { writes: { paths: [], replaced: [] } } }).guard();
-  expect(steps).toMatchObject([
-    { action: { kind: 'writes', folder: '/deploy/shop-1', rejectsFor: 'shop' } },
-    commit,
-  ]);
-  expect(await cluster({ found: {} }).guard()).toBe(PLAN);
+  const writes = await cluster({ found: { writes: { paths: [], replaced: [] } } }).guard();
+  const { steps } = planDeploy({
+    ...deployInput({ before: { master: 'n1' }, after: { master: 'n1' } }),
+    writes,
+  });
+  expect(steps[steps.findIndex(({ action }) => action.kind === 'commit') - 1]).toMatchObject({
+    id: 'writes-again@n1',
+    action: { kind: 'writes', folder: '/deploy/shop-1', rejectsFor: 'shop' },
+  });
+  expect(await cluster({ found: {} }).guard()).toEqual({});
 });
 
 describe('the settings of an Up', () => {
