@@ -222,13 +222,14 @@ function shareNode(app: NamedRecord, other: NamedRecord): boolean {
   return nodesOf(app).some((node) => nodesOf(other).includes(node));
 }
 
-export interface OperationCourse {
+/** The operation for which an app's claims are checked. */
+export interface ClaimContext {
   before: AppRecord | undefined;
   /** True if the app starts from its replicas because its master is lost. */
-  isTakeover: boolean;
+  fromReplicas?: boolean;
   isRollback?: boolean;
   /** The volume keys and host paths that the user allows the app to share with other apps. */
-  sharedStorage?: readonly string[] | undefined;
+  sharedStorage?: readonly string[] | 'any' | undefined;
   /** The IP addresses of file servers, by their names. */
   serverAddresses?: ReadonlyMap<string, readonly string[]> | undefined;
 }
@@ -246,7 +247,7 @@ export interface MoveObstacle {
  */
 export function isExistingClaim(
   { record }: NamedRecord,
-  { before, isRollback }: OperationCourse,
+  { before, isRollback }: ClaimContext,
   volume: string,
 ): boolean {
   if (before === undefined) return false;
@@ -291,12 +292,12 @@ export function findMoveObstacle(
   app: NamedRecord,
   other: NamedRecord,
   volume: string,
-  { before, isTakeover }: OperationCourse,
+  { before, fromReplicas }: ClaimContext,
 ): MoveObstacle | undefined {
   const { master } = app.record;
   if (before === undefined || before.master === master) return undefined;
   const theirs = `volume ${volume} also belongs to ${other.name}`;
-  if (!isTakeover) {
+  if (!fromReplicas) {
     return {
       what: `${theirs}, and a move would separate the two apps`,
       cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey volume clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME\`.`,
@@ -327,7 +328,7 @@ export function findMoveObstacle(
 export function sharedVolumeWarning(
   app: NamedRecord,
   { value, other }: NameConflict,
-  { before }: OperationCourse,
+  { before }: ClaimContext,
 ): Problem[] {
   const isShared = [app, other].some(({ record }) =>
     record.outside?.external.some(({ name, use }) => name === value && use === 'shared'),

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
+  type ClaimContext,
   findMoveObstacle,
   findNameConflicts,
   findNamesUnderProject,
   isExistingClaim,
   type NameConflict,
-  type OperationCourse,
   ownedVolumes,
   sharedVolumeWarning,
 } from '../../app/claims.ts';
@@ -37,24 +37,24 @@ export function checkClaimConflicts(
   app: NamedRecord,
   others: readonly NamedRecord[],
   seen: NodeSurvey['others'] = [],
-  course: OperationCourse = { before: undefined, isTakeover: false },
+  context: ClaimContext = { before: undefined },
 ): Problem[] {
-  if (course.before === undefined && app.record.settings) assertNoNamesUnderProject(app, others);
+  if (context.before === undefined && app.record.settings) assertNoNamesUnderProject(app, others);
   const claims = others.flatMap((other) => tryProxyClaimsOf(other) ?? []);
   const proxyConflicts = describeProxyConflicts(proxyClaimsOf(app), claims);
-  const recorded = findNameConflicts(app, others, course.before);
+  const recorded = findNameConflicts(app, others, context.before);
   const isAlreadyShared = ({ kind, value }: NameConflict) =>
-    kind === 'volume' && isExistingClaim(app, course, value);
+    kind === 'volume' && isExistingClaim(app, context, value);
   const fresh = recorded.filter((each) => !isAlreadyShared(each));
-  const names = describeNameConflicts(app, others, { fresh, seen, course });
+  const names = describeNameConflicts(app, others, { fresh, seen, context });
   const conflicts = [
-    ...(proxyConflicts.length > 0 ? proxyConflicts : describeHostOwnerConflicts(app, others, course.before)),
+    ...(proxyConflicts.length > 0 ? proxyConflicts : describeHostOwnerConflicts(app, others, context.before)),
     ...names,
   ];
   if (conflicts.length === 0)
     return [
-      ...checkSharedVolumes(app, recorded.filter(isAlreadyShared), course),
-      ...checkSharedStorage(app, others, course),
+      ...checkSharedVolumes(app, recorded.filter(isAlreadyShared), context),
+      ...checkSharedStorage(app, others, context),
     ];
   const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
   const sharingHint =
@@ -107,10 +107,11 @@ export function mayHaveNewClaims(record: AppRecord, old: AppRecord | undefined):
 function checkSharedVolumes(
   app: NamedRecord,
   shared: readonly NameConflict[],
-  course: OperationCourse,
+  context: ClaimContext,
 ): Problem[] {
-  const obstacles = shared.flatMap(({ value, other }) => findMoveObstacle(app, other, value, course) ?? []);
-  if (obstacles.length === 0) return shared.flatMap((conflict) => sharedVolumeWarning(app, conflict, course));
+  const obstacles = shared.flatMap(({ value, other }) => findMoveObstacle(app, other, value, context) ?? []);
+  if (obstacles.length === 0)
+    return shared.flatMap((conflict) => sharedVolumeWarning(app, conflict, context));
   const message = `${app.name} cannot run on ${app.record.master}: ${obstacles.map(({ what }) => what).join('; ')}.`;
   throw new CoveyError('refused', message, {
     hint: [...new Set(obstacles.map(({ cure }) => cure))].join(' '),
@@ -127,15 +128,15 @@ function describeNameConflicts(
   options: {
     fresh: readonly NameConflict[];
     seen: NonNullable<NodeSurvey['others']>;
-    course: OperationCourse;
+    context: ClaimContext;
   },
 ): string[] {
-  const { fresh, seen, course } = options;
+  const { fresh, seen, context } = options;
   const recorded = fresh.map(({ kind, value, other }) => `${kind} ${value} belongs to ${other.name}`);
   // An app's own volume moves with it, and would replace the volume of that name on the new node.
   const isAlreadyShared = (volume: string) =>
-    isExistingClaim(app, course, volume) &&
-    (course.before?.master === app.record.master || !ownedVolumes(app).includes(volume));
+    isExistingClaim(app, context, volume) &&
+    (context.before?.master === app.record.master || !ownedVolumes(app).includes(volume));
   const found = seen.flatMap(({ kind, value, project }) => {
     const other = others.find(({ name }) => projectOf(name) === project);
     // A user's manual container is not an app, and a newer record lists its shared volumes itself.

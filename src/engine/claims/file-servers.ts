@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import type { OperationCourse } from '../../app/claims.ts';
+import type { ClaimContext } from '../../app/claims.ts';
 import { locationsOverlap } from '../../app/outside-storage.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import { withTimeout } from '../../lib/timeout.ts';
@@ -8,7 +8,7 @@ import { unlessAborted } from '../../lib/unless-aborted.ts';
 
 const LOOKUP_TIMEOUT_MS = 2_000;
 
-export type ServerAddresses = OperationCourse['serverAddresses'];
+export type ServerAddresses = ClaimContext['serverAddresses'];
 
 /** Returns the servers of two network shares that would overlap if they were on one server. */
 function serversOf(one: string, other: string): [string, string] | undefined {

@@ -1,4 +1,4 @@
-import type { OperationCourse } from '../../app/claims.ts';
+import type { ClaimContext } from '../../app/claims.ts';
 import { type NamedRecord, parseRecord } from '../../app/record.ts';
 import { type AppRecords, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { redactError, type TenantViewer, tenantViewOf } from '../../cluster/tenant-view.ts';
@@ -14,7 +14,7 @@ export interface ClaimsRecheck {
   /** The step that announces the record to other operations once it is in the journal. */
   stepId: string;
   app: NamedRecord;
-  course: OperationCourse;
+  claimContext: ClaimContext;
   /** The records at the time of the first check. */
   records: AppRecords;
   /** Names of the live members. */
@@ -40,14 +40,14 @@ export function withClaimsRecheck(performer: Performer, kv: Kv, claims: ClaimsRe
 
 async function assertStillUnclaimed(
   kv: Kv,
-  { app, course, records, live, viewer }: ClaimsRecheck,
+  { app, claimContext, records, live, viewer }: ClaimsRecheck,
   signal: AbortSignal,
 ): Promise<void> {
   const others = (await changedApps(kv, records.readable, signal)).filter(({ name }) => name !== app.name);
-  const serverAddresses = course.isTakeover ? undefined : await resolveFileServers(app, others, signal);
+  const serverAddresses = await resolveFileServers(app, others, signal);
   try {
-    for (const other of others) checkClaimConflicts(app, [other], [], { ...course, serverAddresses });
-    await checkSplitHosts(app, others, { kv, course, live, signal });
+    for (const other of others) checkClaimConflicts(app, [other], [], { ...claimContext, serverAddresses });
+    await checkSplitHosts(app, others, { kv, old: claimContext.before, live, signal });
   } catch (thrown) {
     const apps = [...records.readable, ...records.unreadable, ...others];
     throw viewer ? redactError(thrown, tenantViewOf(viewer, apps).redact) : thrown;

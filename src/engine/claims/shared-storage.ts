@@ -1,4 +1,4 @@
-import type { OperationCourse } from '../../app/claims.ts';
+import type { ClaimContext } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { externalVolumeLocation, locationsOverlap, type OutsideStorage } from '../../app/outside-storage.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
@@ -23,7 +23,7 @@ interface StorageClaim extends OutsideStorage {
 export function checkSharedStorage(
   app: NamedRecord,
   others: readonly NamedRecord[],
-  { before, isTakeover, isRollback, sharedStorage = [], serverAddresses }: OperationCourse,
+  { before, isRollback, sharedStorage = [], serverAddresses }: ClaimContext,
 ): Problem[] {
   const shared = claimsOf(app.record)
     .filter((claim) => !isExisting(claim, before))
@@ -36,7 +36,7 @@ export function checkSharedStorage(
         : [{ ...claim, message: sharingText(claim, writers, serverAddresses) }];
     });
   const { settings } = app.record;
-  const needsConsent = settings && !settings.data_only && !isTakeover && !isRollback;
+  const needsConsent = settings && !settings.data_only && !isRollback && sharedStorage !== 'any';
   // An older record does not list its storage, so the app may have written there all along.
   const mayBeOld = before !== undefined && unlocatedVolumesOf(before).length > 0;
   const fresh = shared.filter(({ kind }) => !(mayBeOld && kind === 'storage'));

@@ -1,5 +1,4 @@
-import type { OperationCourse } from '../../app/claims.ts';
-import type { NamedRecord } from '../../app/record.ts';
+import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import { isSplit, siteHosts } from '../../app/shared-hosts.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -9,7 +8,8 @@ import { isInMaintenance } from '../operations/maintenance.ts';
 
 interface SplitHostContext {
   kv: Pick<Kv, 'get'>;
-  course: OperationCourse;
+  /** The app's record before the operation. */
+  old: AppRecord | undefined;
   /** Names of the nodes that are alive. */
   live: readonly string[];
   signal: AbortSignal;
@@ -17,22 +17,22 @@ interface SplitHostContext {
 
 /**
  * Rejects an operation that would put apps that share a host on different nodes. A split is allowed
- * if no reachable app is lost by it: in a failover, if it exists already, if the other app's node
- * is down, or if one of the two apps is in maintenance. Returns a warning for each allowed split.
+ * if no reachable app is lost by it: if it exists already, if the other app's node is down, or if
+ * one of the two apps is in maintenance. Returns a warning for each allowed split.
  * @throws CoveyError `refused`
  */
 export async function checkSplitHosts(
   app: NamedRecord,
   others: readonly NamedRecord[],
-  { kv, course, live, signal }: SplitHostContext,
+  { kv, old, live, signal }: SplitHostContext,
 ): Promise<Problem[]> {
   const { name, record } = app;
-  const before = course.before && { name, record: course.before };
+  const before = old && { name, record: old };
   const splits = siteHosts(app).flatMap((host) =>
     others.filter((other) => isSplit(host, app, other)).map((other) => ({ host, other })),
   );
   const blocking: typeof splits = [];
-  for (const { host, other } of course.isTakeover ? [] : splits) {
+  for (const { host, other } of splits) {
     if ((before && isSplit(host, before, other)) || !live.includes(other.record.master)) continue;
     if ((await isInMaintenance(kv, name, signal)) || (await isInMaintenance(kv, other.name, signal)))
       continue;
@@ -54,7 +54,7 @@ export async function checkSplitHosts(
   throw new CoveyError(
     'refused',
     `${name} cannot run on ${record.master}: it shares ${blocking.map(describe).join(', ')}, and a host is routed to one node only.`,
-    { hint: hintFor(app, blockers, before?.record.master) },
+    { hint: hintFor(app, blockers, old?.master) },
   );
 }
 

@@ -1,5 +1,5 @@
+export { failOverAutomatically } from './deploy/automatic-failover.ts';
 export { deployRelease } from './deploy/deploy-release.ts';
-export { failOverAutomatically } from './deploy/handler.ts';
 export type { DeployDeps, ReleaseSpec } from './deploy/stages.ts';
 export { withDataFiles } from './deploy/writes-guard.ts';
 export type { AppsFeature } from './feature.ts';

@@ -11,7 +11,6 @@ import {
 } from '../../../engine/claims/conflicts.ts';
 import { resolveFileServers } from '../../../engine/claims/file-servers.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
-import { assertReplicas } from '../../../engine/operations/placement.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { withRequestedProtection } from '../../routes/index.ts';
 import { checkOwnerQuotas } from '../../tenants/index.ts';
@@ -20,8 +19,23 @@ import { nextRecord } from './next-record.ts';
 import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, SurveyedDeploy } from './stages.ts';
 
 /** Checks the tenant's quotas and the nodes' architectures, and builds the new record. */
-export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): Promise<AdmittedDeploy> {
-  const { operation, spec, existing, old, others, live, members, course, owner, hasRun, release } = deploy;
+export async function admitRelease(
+  deps: DeployDeps,
+  deploy: InspectedDeploy,
+  { losesSlave = false } = {},
+): Promise<AdmittedDeploy> {
+  const {
+    operation,
+    spec,
+    existing,
+    old,
+    others,
+    considered: live,
+    members,
+    owner,
+    hasRun,
+    release,
+  } = deploy;
   const quotaWarnings = owner
     ? checkOwnerQuotas(owner, { takes: release.takes, others, hasRun, master: spec.master })
     : [];
@@ -35,7 +49,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     stopped: spec.stopped,
     importing: spec.importing,
     settings: deploy.settings,
-    isTakeover: course.isTakeover,
+    losesSlave,
     members,
     release,
     existing,
@@ -47,10 +61,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
   const record = withRequestedProtection(deps.gossip, deploy, next);
   assertWildcardsSupported(deps, deploy);
   if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
-  // A failover waits for no other node, and builds the images that its node cannot run.
-  const architectureWarnings = course.isTakeover
-    ? []
-    : await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
+  const architectureWarnings = await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
   return { ...deploy, record, quotaWarnings, architectureWarnings };
 }
 
@@ -72,16 +83,15 @@ function assertWildcardsSupported(
   );
 }
 
-/** Checks that the record claims nothing of another app, and that the app loses no volume. */
+/** Checks that the record claims nothing of another app. */
 export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy): Promise<PlacedDeploy> {
-  const { spec, existing, old, others, live, course, record, volumes, survey, oldSurvey, foreign } = deploy;
+  const { spec, existing, old, others, considered: live, claimContext, record, foreign } = deploy;
   const { signal } = deploy.operation;
   const app = { name: spec.identity.name, record };
-  // A failover does not wait for DNS.
-  const serverAddresses = course.isTakeover ? undefined : await resolveFileServers(app, others, signal);
+  const serverAddresses = claimContext.serverAddresses ?? (await resolveFileServers(app, others, signal));
   const claimWarnings = [
-    ...checkClaimConflicts(app, others, foreign, { ...course, serverAddresses }),
-    ...(await checkSplitHosts(app, others, { kv, course, live, signal })),
+    ...checkClaimConflicts(app, others, foreign, { ...claimContext, serverAddresses }),
+    ...(await checkSplitHosts(app, others, { kv, old, live, signal })),
   ];
   const swarm = await loadSwarmClaims(kv, signal);
   assertNoSwarmConflicts(proxyClaimsOf(app), existing && tryProxyClaimsOf(existing), swarm);
@@ -94,13 +104,13 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
           ({ volume }) => record.volumes.includes(volume) && !jointlyWritten.includes(volume),
         )
       : [];
-  if (existing && course.isTakeover) {
-    const retainedVolumes = existing.record.volumes.filter((volume) => record.volumes.includes(volume));
-    assertReplicas(existing, spec.master, retainedVolumes, survey.replicas);
-  } else if (existing) {
-    const used = volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
-    assertNoVolumeLost(existing, used, (oldSurvey ?? survey).volumes);
-  }
   const data = spec.data.from === 'snapshots' ? { ...spec.data, choices } : spec.data;
   return { ...deploy, claimWarnings, jointlyWritten, data };
+}
+
+/** Checks that the app's volumes exist, except those that snapshots replace. */
+export function assertVolumesPresent({ existing, volumes, data, survey, oldSurvey }: PlacedDeploy): void {
+  const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
+  const used = volumes.filter((volume) => !restored.includes(volume));
+  if (existing) assertNoVolumeLost(existing, used, (oldSurvey ?? survey).volumes);
 }

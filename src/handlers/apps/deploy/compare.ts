@@ -19,7 +19,7 @@ export async function compareWithRunning(
   input: DeployInput,
 ): Promise<ReleaseComparison | undefined> {
   const { operation, spec, old, record, release } = deploy;
-  if (!old || old.master !== record.master || input.data.from === 'replicas') return undefined;
+  if (!old || old.master !== record.master) return undefined;
   if ([old, record].some((each) => !each.settings || each.settings.data_only || isAppStopped(each)))
     return undefined;
   const restartsAll = findFullRestartReason(deps, deploy, input);

@@ -6,18 +6,16 @@ import { assertNotImporting } from '../../../app/stopped.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
 import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
-import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { assertNoPendingRename } from '../../../engine/operations/pending-rename.ts';
-import type { Plan } from '../../../engine/plan.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/index.ts';
-import { admitPlacement, admitRelease } from './admit.ts';
+import { admitPlacement, admitRelease, assertVolumesPresent } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
-import { recordUpdateFor } from './commit.ts';
+import { prepareFailover } from './failover.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { assertLabelsSupported } from './label-support.ts';
-import { planRelease } from './plan.ts';
+import { gatherFromCluster, type PlannedRelease, planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
@@ -35,9 +33,9 @@ import { admitWitnesses } from './witnesses.ts';
 type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
 
 /**
- * Deploys a release, or only shows the plan in a dry run. Deploy, move, rollback and failover differ
- * only in their `resolveSpec`. Nothing that is running changes before the plan runs. Repeating the
- * ID of a committed request does nothing.
+ * Deploys a release, or only shows the plan in a dry run. Deploy, move and rollback differ only in
+ * their `resolveSpec`, and a failover also in `prepareFailover`. Nothing that is running changes
+ * before the plan runs. Repeating the ID of a committed request does nothing.
  */
 export async function deployRelease(
   deps: DeployDeps,
@@ -54,55 +52,71 @@ export async function deployRelease(
 
   if (!existing) await assertNoPendingRename(deps.kv, operation);
   const requested = await resolveDeployRequest(deps, operation, { records, existing }, resolveSpec);
-  const { spec, fetch, viewer } = requested;
+  const { spec, fetch, tenantView } = requested;
   // A move would leave a partial copy on the old master, from which a failover could start later.
   if (existing && spec.master !== existing.record.master) assertNotImporting(existing, 'move');
   if (existing && !spec.importing) assertNotImporting(existing, 'deploy');
   const hint = sameCommitHint(spec.settings === undefined ? existing?.record : undefined, spec);
-  // Redact here, because errors are stored in the history, which outlives the other apps' records.
-  const tenantView = viewer && tenantViewOf(viewer, [...records.readable, ...records.unreadable]);
-  let plan: Plan;
-  let update: RecordUpdate;
-  let imagesAction: ReturnType<typeof imageVolumesAction>;
-  let { master } = spec;
-  // The release is admitted before its placement, because a rejected release needs no survey.
-  const inspect = async (fetched: FetchedDeploy) => admitRelease(deps, await inspectRelease(deps, fetched));
-  const place = async (release: AdmittedDeploy) => {
-    await assertProvidersPresent(deps, release);
-    return admitPlacement(deps, await surveyMasters(release));
-  };
-  const admit = async (fetched: FetchedDeploy) => place(await inspect(fetched));
-  try {
-    const fetched = await fetchRelease(deps, requested);
-    hint.onFetched(fetched.commit);
-    let release = await inspect(fetched);
-    const nodes = await reconsiderNodes(deps, release);
-    if (nodes?.master === master)
-      release = await admitRelease(deps, { ...release, spec: { ...spec, ...nodes } });
-    else if (nodes) {
-      await operation.forget(master, 'fetch', fetch);
-      master = nodes.master;
-      release = await inspect(await fetchRelease(deps, { ...requested, spec: { ...spec, ...nodes } }));
-    }
-    await assertLabelsSupported(deps, release);
-    const admitted = await place(release);
-    imagesAction = imageVolumesAction(admitted);
-    const placed = imagesAction ? await prepareImages(admitted, imagesAction, admit) : admitted;
-
-    const planned = await planRelease(deps, placed, tenantView);
-    plan = planned.plan;
-    update = recordUpdateFor(placed, planned);
-  } catch (error) {
-    if (imagesAction) await operation.forget(master, IMAGE_VOLUMES_TITLE, imagesAction);
-    await operation.forget(master, 'fetch', fetch);
+  const fetched: Fetched = { master: spec.master, onCommit: hint.onFetched };
+  const preparing =
+    spec.data.from === 'replicas'
+      ? prepareFailover(deps, requested, hint.onFetched)
+      : prepareDeploy(deps, requested, fetched);
+  const { plan, update } = await preparing.catch(async (error: unknown) => {
+    if (fetched.imagesAction)
+      await operation.forget(fetched.master, IMAGE_VOLUMES_TITLE, fetched.imagesAction);
+    await operation.forget(fetched.master, 'fetch', fetch);
+    // Redact here, because errors are stored in the history, which outlives the other apps' records.
     throw hint.explain(tenantView ? redactError(error, tenantView.redact) : error);
-  }
+  });
 
   // Run the plan, which commits the update or is undone.
   await operation.execute(plan, existing, update, requestId).catch((error: unknown) => {
     throw hint.explain(error);
   });
-  if (dryRun) await operation.forget(master, 'fetch', fetch);
+  if (dryRun) await operation.forget(fetched.master, 'fetch', fetch);
+}
+
+/** The release and the images that a deploy has fetched so far, which are removed if no plan runs. */
+interface Fetched {
+  master: string;
+  imagesAction?: ReturnType<typeof imageVolumesAction>;
+  onCommit(commit: string): void;
+}
+
+/** Fetches, checks and plans a release. A check that a failover needs belongs in `prepareFailover` too. */
+async function prepareDeploy(
+  deps: DeployDeps,
+  requested: RequestedDeploy,
+  fetched: Fetched,
+): Promise<PlannedRelease> {
+  const { operation, spec, fetch } = requested;
+  // The release is admitted before its placement, because a rejected release needs no survey.
+  const inspect = async (deploy: FetchedDeploy) => admitRelease(deps, await inspectRelease(deps, deploy));
+  const place = async (deploy: AdmittedDeploy) => {
+    await assertProvidersPresent(deps, deploy);
+    const placed = await admitPlacement(deps, await surveyMasters(deploy));
+    assertVolumesPresent(placed);
+    return placed;
+  };
+  const admit = async (deploy: FetchedDeploy) => place(await inspect(deploy));
+
+  const first = await fetchRelease(deps, requested);
+  fetched.onCommit(first.commit);
+  let release = await inspect(first);
+  const nodes = await reconsiderNodes(deps, release);
+  if (nodes?.master === spec.master)
+    release = await admitRelease(deps, { ...release, spec: { ...spec, ...nodes } });
+  else if (nodes) {
+    await operation.forget(spec.master, 'fetch', fetch);
+    fetched.master = nodes.master;
+    release = await inspect(await fetchRelease(deps, { ...requested, spec: { ...spec, ...nodes } }));
+  }
+  await assertLabelsSupported(deps, release);
+  const admitted = await place(release);
+  fetched.imagesAction = imageVolumesAction(admitted);
+  const placed = fetched.imagesAction ? await prepareImages(admitted, fetched.imagesAction, admit) : admitted;
+  return planRelease(deps, await gatherFromCluster(deps, placed));
 }
 
 /** Resolves the spec, and describes the deploy before its first step. */
@@ -136,6 +150,7 @@ export async function resolveDeployRequest(
   const uploaded = settings?.source?.kind === 'upload' ? settings.source.commit : '';
   // A dry run gets its own directory, because the running release may have the same request ID.
   const deployId = dryRun ? randomUUID() : requestId;
+  const viewer = tenant && { tenant: tenant.name, members, requested: `${app} ${source.repo}` };
   return {
     ...state,
     operation,
@@ -144,9 +159,9 @@ export async function resolveDeployRequest(
     settings,
     old: existing?.record,
     others: records.readable.filter(({ name }) => name !== spec.identity.name),
-    course: {
+    considered: state.live,
+    claimContext: {
       before: existing?.record,
-      isTakeover: spec.data.from === 'replicas',
       isRollback: spec.target !== undefined,
       sharedStorage: spec.sharedStorage,
     },
@@ -162,6 +177,7 @@ export async function resolveDeployRequest(
         settings: { ...releaseSettings, ...(spec.acceptDefaults && { acceptDefaults: true }) },
       }),
     },
-    viewer: tenant && { tenant: tenant.name, members, requested: `${app} ${source.repo}` },
+    viewer,
+    tenantView: viewer && tenantViewOf(viewer, [...records.readable, ...records.unreadable]),
   };
 }

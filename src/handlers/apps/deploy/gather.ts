@@ -5,7 +5,6 @@ import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
 import { isUnderSameName } from '../../../app/rename.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
-import { takeoverNeedsOf } from '../../../app/takeover-needs.ts';
 import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
 import { liveMember } from '../../../engine/operations/placement.ts';
 import { surveyNode } from '../../../engine/operations/survey.ts';
@@ -30,8 +29,12 @@ import type {
 } from './stages.ts';
 
 /** Loads the app's releases and owner, and fetches the requested commit onto the master. */
-export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): Promise<FetchedDeploy> {
-  const { operation, spec, existing, old, live, members, course, fetch } = deploy;
+export async function fetchRelease(
+  deps: DeployDeps,
+  deploy: RequestedDeploy,
+  { allowLocalCopy = false } = {},
+): Promise<FetchedDeploy> {
+  const { operation, spec, existing, old, live, members, considered, fetch } = deploy;
   const { master, identity } = spec;
   const { signal } = operation;
   const masterMember = liveMember('master', master, members);
@@ -39,11 +42,11 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
     signal,
     warn: (warning) => operation.emit(warningProgress(identity.name, warning)),
   });
-  // A failover waits for no other node. The commit stores the architectures that are added here.
+  // The commit stores the architectures that are added here.
   const releases = await Promise.all(
     stored.map(async (each) => ({
       ...each,
-      images: await withArchitecture(deps.peer, each.images, { live: course.isTakeover ? [] : live, signal }),
+      images: await withArchitecture(deps.peer, each.images, { live: considered, signal }),
     })),
   );
   const ran =
@@ -67,7 +70,7 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
       ran,
       ...(owner && { bounds: { repositories: owner.limits.repositories, ran: admittedCommits } }),
     },
-    allowLocalCopy: course.isTakeover,
+    allowLocalCopy,
   });
   // Variables and the project's name can change what a compose file requests, so a commit is only
   // admitted with its settings and under its name.
@@ -78,18 +81,20 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
       (record) =>
         record.commit === commit &&
         isUnderSameName(record, old) &&
-        (course.isRollback || isSameSettings(record.settings, deploy.settings)),
+        (spec.target !== undefined || isSameSettings(record.settings, deploy.settings)),
     );
   return { ...deploy, masterMember, releases, owner, commit, hasRun };
 }
 
 /** Reads and validates the fetched release on the master, including a tenant's policy. */
-export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): Promise<InspectedDeploy> {
-  const { operation, spec, old, others, members, course, fetch, owner, commit, hasRun } = deploy;
+export async function inspectRelease(
+  deps: DeployDeps,
+  deploy: FetchedDeploy,
+  { checksPolicy = true } = {},
+): Promise<InspectedDeploy> {
+  const { operation, spec, old, others, members, fetch, owner, commit, hasRun } = deploy;
   const { name: app } = spec.identity;
   if (owner?.fault && !hasRun) throw owner.fault;
-  // For a commit that has run, the policy only yields warnings, which a failover does not wait for.
-  const checksPolicy = owner && !(hasRun && course.isTakeover);
   const result = await operation.prepare(spec.master, 'validate the release', {
     kind: 'inspect',
     folder: fetch.folder,
@@ -105,14 +110,15 @@ export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): P
     ...(spec.listsProblems && operation.dryRun && { listsProblems: true }),
     nodes: members.map(({ address }) => address),
     ...(old?.master === spec.master && { before: deployDirectory(deps.deployRoot, app, old) }),
-    ...(checksPolicy && {
-      owned: {
-        name: owner.name,
-        limits: owner.limits,
-        taken: foreignContainerNames(others, owner),
-        ran: hasRun,
-      },
-    }),
+    ...(owner &&
+      checksPolicy && {
+        owned: {
+          name: owner.name,
+          limits: owner.limits,
+          taken: foreignContainerNames(others, owner),
+          ran: hasRun,
+        },
+      }),
   });
   const release = withResourcesAcrossNodes(releaseSchema.parse(result), spec.master, members);
   return {
@@ -122,44 +128,58 @@ export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): P
 }
 
 /**
- * Inspects the app's containers and volumes on the old master, unless it is lost, and on the new
- * one. Errors: `refused` if the release could not start on the new master.
+ * Inspects the app's containers and volumes on the old master and on the new one.
+ * Errors: `refused` if the release could not start on the new master.
  */
 export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDeploy> {
-  const { operation, spec, old, others, owner, release, record } = deploy;
-  const { name, project, repoUrl: repo, branch } = spec.identity;
-  const { isTakeover } = deploy.course;
-  const volumes = release.volumes.map((volume) => volume.full);
-  const first = old ? undefined : { repo, branch, owner: owner?.name };
+  const { operation, spec, old, settings, live } = deploy;
   const query = {
-    operation,
-    name,
-    volumes,
-    first,
+    ...surveyQueryOf(deploy),
     // With settings, the plan warns if a new volume has snapshots of an earlier one.
-    replicas: isTakeover || deploy.settings !== undefined,
-    mounted: old !== undefined && deploy.settings !== undefined && !isTakeover,
-    answers: !isTakeover && Boolean(old?.balanced),
+    replicas: settings !== undefined,
+    mounted: old !== undefined && settings !== undefined,
+    answers: Boolean(old?.balanced),
   };
-  const oldSurvey =
-    old && !isTakeover && old.master !== spec.master ? await surveyNode(old.master, query) : undefined;
-  const names = customNames(project, record);
-  const survey = await surveyNode(spec.master, {
+  const oldSurvey = old && old.master !== spec.master ? await surveyNode(old.master, query) : undefined;
+  const surveyed = await surveyNewMaster(deploy, {
     ...query,
     // The volume states are needed only to estimate the size of a move.
     states: oldSurvey !== undefined && operation.dryRun,
-    names: { ...names, volumes: [...new Set([...names.volumes, ...volumes, ...(old?.volumes ?? [])])] },
     host: hostNeeds(deploy),
     unused: requiredVacancy(deploy, spec.master),
   });
-  if (deploy.live.includes(spec.slave) && requiredVacancy(deploy, spec.slave))
+  const { name, volumes } = query;
+  if (live.includes(spec.slave) && requiredVacancy(deploy, spec.slave))
     await surveyNode(spec.slave, { operation, name, volumes, unused: requiredVacancy(deploy, spec.slave) });
+  return { ...surveyed, oldSurvey };
+}
+
+function surveyQueryOf({ operation, spec, old, owner, release }: AdmittedDeploy) {
+  const { name, repoUrl: repo, branch } = spec.identity;
+  const volumes = release.volumes.map((volume) => volume.full);
+  return { operation, name, volumes, first: old ? undefined : { repo, branch, owner: owner?.name } };
+}
+
+/** Inspects the app's containers and volumes on the new master, and the other users of its names there. */
+export async function surveyNewMaster(
+  deploy: AdmittedDeploy,
+  options: Partial<Parameters<typeof surveyNode>[1]>,
+): Promise<SurveyedDeploy> {
+  const { spec, old, others, record } = deploy;
+  const query = surveyQueryOf(deploy);
+  const { volumes, first } = query;
+  const names = customNames(spec.identity.project, record);
+  const survey = await surveyNode(spec.master, {
+    ...query,
+    ...options,
+    names: { ...names, volumes: [...new Set([...names.volumes, ...volumes, ...(old?.volumes ?? [])])] },
+  });
   return {
     ...deploy,
     volumes,
     first,
     survey,
-    oldSurvey,
+    oldSurvey: undefined,
     protectedVolumes: protectedVolumes([old, record], others),
     // Another user of a volume that has the app's prefix is not a clash. The plan warns about it.
     foreign: survey.others?.filter(({ kind, value }) => kind !== 'volume' || names.volumes.includes(value)),
@@ -171,24 +191,30 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
  * its name can have the same project as one that someone has started by hand.
  */
 function requiredVacancy(
-  { spec, old, course }: AdmittedDeploy,
+  { spec, old }: AdmittedDeploy,
   node: string,
 ): 'containers' | 'everything' | undefined {
   const { name, repoUrl } = spec.identity;
   // Only a restore from a backup creates an app from a repository under a name without a hash.
   const isRenamed = old ? old.former_names?.length || old.restored_from : !name.includes('.');
   const hasChosenName = nameInAddress(repoUrl) !== undefined || isRenamed;
-  if (!hasChosenName || course.isTakeover) return undefined;
+  if (!hasChosenName) return undefined;
   if (old) return [old.master, old.slave].includes(node) ? undefined : 'containers';
   // A restore saves the volumes that it replaces.
   return spec.data.from === 'volumes' ? 'everything' : 'containers';
 }
 
-/** Returns what must exist on the master beforehand. update.sh may create everything but secrets. */
-function hostNeeds({ spec, release, record, others, course }: AdmittedDeploy): HostNeeds | undefined {
+/**
+ * Returns what must exist on the master beforehand. update.sh may create everything but secrets.
+ * @param select replaces the default, which requires everything but the host paths
+ */
+export function hostNeeds(
+  { spec, release }: AdmittedDeploy,
+  select?: (all: HostNeeds) => HostNeeds,
+): HostNeeds | undefined {
   if (!release.host) return undefined;
   const { paths: _, ...host } = release.host;
   if (spec.update && release.hasUpdateScript)
     return { ...host, external: host.external.filter(({ kind }) => kind === 'secret') };
-  return course.isTakeover ? takeoverNeedsOf(release.host, record, others) : host;
+  return select?.(release.host) ?? host;
 }

@@ -12,8 +12,8 @@ import { olderNodes } from './writes-guard.ts';
  * @throws CoveyError `refused`
  */
 export async function assertLabelsSupported(deps: DeployDeps, deploy: InspectedDeploy): Promise<void> {
-  const { spec, old, commit, settings, members, course, fetch, release } = deploy;
-  if (!settings || course.isTakeover || course.isRollback) return;
+  const { spec, old, commit, settings, members, fetch, release } = deploy;
+  if (!settings || spec.target) return;
   if (old?.commit === commit && isSameSettings(old.settings, settings)) return;
   const older = olderNodes(deps, members);
   if (older.length === 0) return;

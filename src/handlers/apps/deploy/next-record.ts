@@ -31,13 +31,14 @@ export function nextRecord(input: {
   stopped?: AppRecord['stopped'];
   importing?: AppRecord['importing'];
   settings?: AppSettings | undefined;
-  isTakeover?: boolean;
+  /** Marks the previous slave as lost, unless the app gets another one or declines it. */
+  losesSlave?: boolean;
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean | undefined;
 }): AppRecord {
   const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, preview } = input;
   const old = existing?.record;
-  const wasLost = Boolean(old?.slave_lost || (input.isTakeover && old?.slave));
+  const wasLost = Boolean(old?.slave_lost || (input.losesSlave && old?.slave));
   const stopped = input.stopped === undefined ? old?.stopped : input.stopped;
   return {
     ...old,

@@ -2,12 +2,19 @@ import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
-import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { hasSameImageInputs } from '../../../app/settings/settings.ts';
+import { mayHaveNewClaims } from '../../../engine/claims/conflicts.ts';
+import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
 import { surveyAdditionalNodes } from '../../../engine/operations/survey.ts';
-import { assertDeployable, type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
+import type { ActionKind } from '../../../engine/plan.ts';
+import {
+  assertDeployable,
+  type DeployPlan,
+  knownUnnamedVolumes,
+  planDeploy,
+} from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { locateImages, rolledBackSettingWarnings } from '../../releases/index.ts';
@@ -22,23 +29,43 @@ import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 import { guardReleaseWrites } from './writes-guard.ts';
 
-export interface PlannedRelease {
-  input: DeployInput;
-  plan: DeployPlan;
-  /** The record to commit. */
-  record: AppRecord;
+interface GatheredDeploy
+  extends PlacedDeploy,
+    Pick<DeployInput, 'prepared' | 'images' | 'additionalSurveys'> {
+  secretWarnings: readonly Problem[];
 }
 
-/** Completes the planner's input and returns the plan. A failover queries no other node for it. */
-export async function planRelease(
+/** The plan of a deploy, and the update that it commits. */
+export interface PlannedRelease {
+  plan: DeployPlan;
+  update: RecordUpdate;
+}
+
+/** Adds the planner's input that comes from other nodes and from the vault. */
+export async function gatherFromCluster(
   deps: DeployDeps,
   deploy: PlacedDeploy & Pick<DeployInput, 'prepared'>,
-  tenantView: TenantView | undefined,
-): Promise<PlannedRelease> {
-  const { operation, spec, existing, old, others, live, release, record, volumes, first, survey } = deploy;
+): Promise<GatheredDeploy> {
+  const { operation, spec, owner, release } = deploy;
+  const { name } = spec.identity;
+  return {
+    ...deploy,
+    images: await imagesToReuse(deps, deploy),
+    additionalSurveys: await surveyAdditionalNodes({ ...deploy, name, host: release.host }),
+    secretWarnings: await secretWarnings(
+      deps.vault,
+      release,
+      { app: name, owner: owner?.name },
+      operation.signal,
+    ),
+  };
+}
+
+/** Completes the planner's input and returns the plan. */
+export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Promise<PlannedRelease> {
+  const { operation, spec, existing, old, others, live, release, record, survey, tenantView } = deploy;
   const { name } = spec.identity;
   const { signal } = operation;
-  const { isTakeover } = deploy.course;
   const takeover = automaticFailoverOf(record);
   // A maintained replica needs no advice about a missing slave.
   const slave = record.protection_goal?.replica ? 'any' : record.slave;
@@ -61,22 +88,10 @@ export async function planRelease(
     record,
     release,
     live,
-    images: await imagesToReuse(deps, deploy),
+    images: deploy.images,
     ...(deploy.prepared && { prepared: deploy.prepared }),
     inMaintenance: await isInMaintenance(deps.kv, name, signal),
-    // After a failover, the other nodes follow the record automatically.
-    additionalSurveys: isTakeover
-      ? {}
-      : await surveyAdditionalNodes({
-          operation,
-          name,
-          old,
-          record,
-          volumes,
-          live,
-          first,
-          host: release.host,
-        }),
+    additionalSurveys: deploy.additionalSurveys,
     warnings: [
       ...(existing && spec.target
         ? await rolledBackSettingWarnings(createAppVariables(deps), existing, record, signal)
@@ -89,9 +104,7 @@ export async function planRelease(
       ...deploySeparationWarnings(deps, deploy),
       ...failoverWarnings({ ...release, takeover }, slave),
       ...majorityWarnings({ takeover }, deploy.members),
-      ...(isTakeover
-        ? []
-        : await secretWarnings(deps.vault, release, { app: name, owner: deploy.owner?.name }, signal)),
+      ...deploy.secretWarnings,
     ],
     now: Date.now(),
   };
@@ -116,7 +129,36 @@ export async function planRelease(
     redact: tenantView && ((warning) => redactWarning(warning, tenantView)),
     review: await spec.review?.(record, release),
   });
-  return { input, plan, record: earlier.record };
+  return { plan, update: recordUpdateFor(deploy, { ...input, record: earlier.record }, plan) };
+}
+
+/** Describes what the engine writes in the commit, and what it checks again beforehand. */
+function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployPlan): RecordUpdate {
+  const { operation, old, records, live, claimContext, viewer, owner, hasRun, releases } = deploy;
+  const { record } = input;
+  const { takes, driver } = deploy.release;
+  const stepOnMaster = (kind: ActionKind) =>
+    plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';
+  return {
+    record: { ...record, ...deploy.spec.recordFields?.(record, plan) },
+    release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
+    unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
+    ...(owner &&
+      takes &&
+      !hasRun && {
+        quota: { tenant: owner, isNewApp: old === undefined, deployId: operation.requestId, takes },
+      }),
+    ...(mayHaveNewClaims(record, old) && {
+      claims: {
+        stepId: stepOnMaster('check'),
+        app: { name: operation.app, record },
+        claimContext,
+        records,
+        live,
+        viewer,
+      },
+    }),
+  };
 }
 
 /** Kind, reason and severity are fixed values, even if another app has a volume of that name. */
@@ -126,15 +168,12 @@ function redactWarning({ kind, reason, severity, ...texts }: Problem, { redact }
 
 /** Returns the images to reuse and a node that has them, or null to build and pull all images. */
 async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<DeployInput['images']> {
-  const { spec, live, course } = deploy;
+  const { spec, live } = deploy;
   const { signal } = deploy.operation;
   const images = spec.images
-    ? await withArchitecture(deps.peer, spec.images, { live: course.isTakeover ? [] : live, signal })
+    ? await withArchitecture(deps.peer, spec.images, { live, signal })
     : runningImages(deploy);
-  // In a failover, the new master either has the images or builds them.
-  return images && !course.isTakeover
-    ? locateImages(deps, { app: spec.identity.name, master: spec.master, live, signal }, images)
-    : images;
+  return images && locateImages(deps, { app: spec.identity.name, master: spec.master, live, signal }, images);
 }
 
 /** Returns the running release's images if its commit moves or was requested explicitly. */

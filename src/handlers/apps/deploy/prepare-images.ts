@@ -13,8 +13,8 @@ import type { PlacedDeploy } from './stages.ts';
  * list the volumes of the images already, or the app has no settings.
  */
 export function imageVolumesAction(deploy: PlacedDeploy) {
-  const { operation, spec, settings, course, fetch, owner } = deploy;
-  if (!settings || operation.dryRun || course.isRollback || course.isTakeover) return undefined;
+  const { operation, spec, settings, fetch, owner } = deploy;
+  if (!settings || operation.dryRun || spec.target) return undefined;
   if (spec.images || runningImages(deploy)) return undefined;
   const reuse = imagesOfRunningCommit(deploy);
   return {

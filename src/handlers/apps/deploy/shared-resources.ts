@@ -83,17 +83,16 @@ export async function reconsiderNodes(
 export async function assertProvidersPresent(
   deps: Pick<DeployDeps, 'memory'>,
   deploy: AdmittedDeploy,
+  kinds: readonly OutsideResource['kind'][] = ['network', 'volume'],
 ): Promise<void> {
-  const { spec, old, live, course, release } = deploy;
-  // As in `hostNeeds`: update.sh may create them, and a volume arrives with its app's failover.
+  const { spec, old, live, release } = deploy;
+  // As in `hostNeeds`: update.sh may create them.
   if (spec.update && release.hasUpdateScript) return;
   const { app, apps } = sharingOf(deps, deploy);
   const elsewhere = separatedPartnersOf(app, apps).map(({ other }) => other);
   const providerOf = (key: string) => elsewhere.find(({ provides }) => provides?.includes(key));
   const required = usesOf(deploy).filter(
-    (each) =>
-      (each.kind === 'network' || (each.kind === 'volume' && !course.isTakeover)) &&
-      providerOf(resourceKey(each)),
+    (each) => kinds.includes(each.kind) && providerOf(resourceKey(each)),
   );
   const [missing = ''] = required.length > 0 ? await missingOn(spec.master, deploy, required) : [];
   const provider = providerOf(missing);

@@ -1,4 +1,5 @@
-import type { OperationCourse } from '../../../app/claims.ts';
+import type { TenantView } from '../../../access/tenant-view.ts';
+import type { ClaimContext } from '../../../app/claims.ts';
 import type { Identity } from '../../../app/identity.ts';
 import type { PreviewSettings } from '../../../app/preview.ts';
 import type { AppRecord } from '../../../app/record.ts';
@@ -91,11 +92,15 @@ export interface RequestedDeploy extends LockedAppState {
   old: AppRecord | undefined;
   /** The readable records of all other apps. */
   others: readonly ExistingRecord[];
-  course: OperationCourse;
+  /** The live nodes whose architectures and sites the deploy takes into account. */
+  considered: readonly string[];
+  claimContext: ClaimContext;
   /** The action that fetches the release into its new directory. */
   fetch: ObtainReleaseInput['fetch'];
   /** Set if a tenant has requested the deploy. */
   viewer: TenantViewer | undefined;
+  /** Hides other owners' apps from that tenant. */
+  tenantView: TenantView | undefined;
 }
 
 export interface FetchedDeploy extends RequestedDeploy {

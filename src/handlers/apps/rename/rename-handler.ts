@@ -85,7 +85,7 @@ async function runRename(
   const { rename, existing, records } = admitted;
   const { record: old } = existing;
   const requested = await requestRenamedRelease(deps, operation, admitted);
-  const { fetch, viewer, course, live } = requested;
+  const { fetch, viewer, claimContext, live } = requested;
   const secrets = { kind: 'rename-secrets', ...rename, ...(old.owner && { owner: old.owner }) } as const;
   const secretsTitle = `copy the secrets to ${rename.to}`;
   const forgetPrepared = async () => {
@@ -112,7 +112,7 @@ async function runRename(
     claims: {
       stepId: `check@${old.master}`,
       app: { name: rename.from, record },
-      course,
+      claimContext,
       records,
       live,
       viewer,

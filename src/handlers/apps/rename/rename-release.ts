@@ -64,7 +64,7 @@ export async function planRenamedRelease(
   { rename, existing, nodes, warnings }: AdmittedRename,
   requested: RequestedDeploy,
 ): Promise<{ plan: Plan; record: AppRecord; releases: PastRelease[] }> {
-  const { operation, spec, others, course, fetch } = requested;
+  const { operation, spec, others, claimContext, fetch } = requested;
   const { signal } = operation;
   const { from, to } = rename;
   const old = existing.record;
@@ -80,7 +80,7 @@ export async function planRenamedRelease(
   const survey = await surveyNode(old.master, { operation, name: from, volumes, mounted: true });
   assertNoVolumeLost({ name: from, record: old }, volumes, survey.volumes);
   assertVolumesRenamable(rename, { old, release, survey });
-  checkClaimConflicts({ name: to, record }, others, [], course);
+  checkClaimConflicts({ name: to, record }, others, [], claimContext);
 
   const stored = (await loadReleases(deps.kv, from, signal)).map((each) => renamedRelease(rename, each));
   const isCurrent = (each: PastRelease) => each.record.deploy_id === old.deploy_id;

@@ -11,6 +11,7 @@ import {
 } from '../../../engine/actions/host-ready.ts';
 import { checkClaimConflicts } from '../../../engine/claims/conflicts.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
+import { failoverClaimContext } from '../deploy/failover.ts';
 import type { NodeReading } from './node-readings.ts';
 
 /** An app that would fail over to this node. */
@@ -107,7 +108,7 @@ async function claimObstacles(
   const moved = new Set(arriving.map((each) => each.name));
   const placed = others.map((other) => (moved.has(other.name) ? afterFailover(other) : other));
   try {
-    checkClaimConflicts(afterFailover({ name, record }), placed, seen, { before: record, isTakeover: true });
+    checkClaimConflicts(afterFailover({ name, record }), placed, seen, failoverClaimContext(record));
     return [];
   } catch (thrown) {
     const { code, message, hint = '' } = asCoveyError(thrown);

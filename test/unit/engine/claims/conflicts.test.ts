@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
 import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { checkClaimConflicts } from '../../../../src/engine/claims/conflicts.ts';
+import { failoverClaimContext } from '../../../../src/handlers/apps/deploy/failover.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const app = (name: string, more: Partial<AppRecord> = {}) => ({
@@ -107,9 +108,7 @@ it.each([
   const outside = { ...none, ...claims };
   const mine = app('mine', { outside });
   const conflict = (before?: AppRecord) =>
-    conflictMessage(() =>
-      checkClaimConflicts(mine, [app('other', { outside })], [], { before, isTakeover: false }),
-    );
+    conflictMessage(() => checkClaimConflicts(mine, [app('other', { outside })], [], { before }));
   expect(conflict()).toContain(`${kind} office belongs to other`);
   expect(conflict(app('mine', { outside: { ...none, ...other } }).record)).toContain(
     `${kind} office belongs`,
@@ -124,9 +123,7 @@ it('lets an app keep writing to an external volume that an app with an older rec
   const mine = app('mine', { outside: { volumes: [], external, networks: [], folders: [] } });
   const conflict = (theirs: Partial<AppRecord>, before?: AppRecord) => {
     const seen = [{ kind: 'volume' as const, value: 'office', project: 'other' }];
-    return conflictMessage(() =>
-      checkClaimConflicts(mine, [app('other', theirs)], seen, { before, isTakeover: false }),
-    );
+    return conflictMessage(() => checkClaimConflicts(mine, [app('other', theirs)], seen, { before }));
   };
   expect(conflict({}, mine.record)).toBe('');
   expect(conflict({})).toContain('volume office belongs to other');
@@ -161,7 +158,7 @@ describe('the name of a new app', () => {
   });
 
   it('is not checked again when the app exists', () => {
-    const course = { before: immich.record, isTakeover: true };
-    expect(checkClaimConflicts(immich, older({ ct: { server: 'immich_server' } }), [], course)).toEqual([]);
+    const context = failoverClaimContext(immich.record);
+    expect(checkClaimConflicts(immich, older({ ct: { server: 'immich_server' } }), [], context)).toEqual([]);
   });
 });

@@ -44,8 +44,8 @@ it.each([
 
 it('a tenant can redeploy a wildcard under which an operator has since added a host', () => {
   const app = appOf('new', '*.a.org', { owner: 'ann' });
-  const course = { before: app.record, isTakeover: false };
-  expect(checkClaimConflicts(app, [appOf('old', 'x.a.org')], [], course)).toEqual([]);
+  const context = { before: app.record };
+  expect(checkClaimConflicts(app, [appOf('old', 'x.a.org')], [], context)).toEqual([]);
 });
 
 const CLIENT_AUTH = 'x.a.org {\n\ttls {\n\t\tclient_auth {\n\t\t\tmode require\n\t\t}\n\t}\n}';

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { OperationCourse } from '../../../../src/app/claims.ts';
+import type { ClaimContext } from '../../../../src/app/claims.ts';
 import { composeSchema } from '../../../../src/app/definition/compose.ts';
 import { findOutsideResources } from '../../../../src/app/outside-resources.ts';
 import { type NamedRecord, recordSchema } from '../../../../src/app/record.ts';
 import { checkClaimConflicts } from '../../../../src/engine/claims/conflicts.ts';
 import { resolveFileServers } from '../../../../src/engine/claims/file-servers.ts';
+import { failoverClaimContext } from '../../../../src/handlers/apps/deploy/failover.ts';
 import { describeRestoredApp } from '../../../../src/handlers/backups/restored-app.ts';
 
 interface AppOptions {
@@ -37,8 +38,8 @@ function withoutStorage({ name, record }: NamedRecord): NamedRecord {
   return { name, record: recordSchema.parse({ ...record, outside }) };
 }
 
-const check = (app: NamedRecord, other: NamedRecord, course: Partial<OperationCourse> = {}) =>
-  checkClaimConflicts(app, [other], [], { before: undefined, isTakeover: false, ...course });
+const check = (app: NamedRecord, other: NamedRecord, context: Partial<ClaimContext> = {}) =>
+  checkClaimConflicts(app, [other], [], { before: undefined, ...context });
 
 const local = (type: string, device: string, o = '') => ({ driver_opts: { type, device, o } });
 const plugin = (driver: string, options: object) => ({ driver, driver_opts: options });
@@ -149,9 +150,12 @@ describe('apps that share storage', () => {
     ]);
   });
 
-  it.each([{ isRollback: true }, { isTakeover: true }])('are not blocked in the course %j', (course) => {
-    expect(check(staging, shop, { ...course, before: appWith('staging', {}).record })).toHaveLength(1);
-  });
+  it.each([{ isRollback: true }, failoverClaimContext(undefined)])(
+    'are not blocked in the context %j',
+    (context) => {
+      expect(check(staging, shop, { ...context, before: appWith('staging', {}).record })).toHaveLength(1);
+    },
+  );
 });
 
 it('a record contains no credentials of a volume', () => {

@@ -19,18 +19,21 @@ const balancedOn = (...nodes: string[]) => ({ balanced: { nodes, services: ['web
 interface Situation {
   before?: ReturnType<typeof app>;
   others?: ReturnType<typeof app>[];
-  isTakeover?: boolean;
   live?: string[];
   maintenance?: string[];
 }
 
 /** Runs `api` on n2. By default `front` has the same host on n1. */
 function runOnN2(situation: Situation) {
-  const { before, others = [app('front', 'n1')], isTakeover = false, live = ['n1', 'n2'] } = situation;
+  const { before, others = [app('front', 'n1')], live = ['n1', 'n2'] } = situation;
   const kv = fakeKv();
   for (const name of situation.maintenance ?? []) kv.write(MAINTENANCE_PREFIX + name, '');
-  const course = { before: before?.record, isTakeover };
-  return checkSplitHosts(app('api', 'n2'), others, { kv, course, live, signal: AbortSignal.timeout(9_000) });
+  return checkSplitHosts(app('api', 'n2'), others, {
+    kv,
+    old: before?.record,
+    live,
+    signal: AbortSignal.timeout(9_000),
+  });
 }
 
 describe('an operation that would split a shared host', () => {
@@ -59,7 +62,6 @@ describe('an operation that would split a shared host', () => {
   });
 
   it.each<[string, Situation]>([
-    ['it is a failover', { before, isTakeover: true }],
     ['the host is split already', { before: app('api', 'n2') }],
     ["the other app's node is down", { before, live: ['n2'] }],
     ['the other app is in maintenance', { before, maintenance: ['front'] }],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { OperationEvent } from '../../../../src/engine/operations/log.ts';
-import { failOverAutomatically } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { failOverAutomatically } from '../../../../src/handlers/apps/deploy/automatic-failover.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { fakeContext } from '../../../support/context.ts';
 

@@ -14,7 +14,7 @@ const release = describeRelease({ config, project, commit: 'c', driver: 'ours', 
 interface Deploy {
   master: string;
   slave?: string;
-  isTakeover?: boolean;
+  losesSlave?: boolean;
   declinesSlave?: boolean;
 }
 
@@ -33,7 +33,7 @@ async function problemsAfter(...deploys: Deploy[]) {
 }
 
 const replicated = { master: 'n1', slave: 'n2' };
-const takeover = { master: 'n2', isTakeover: true };
+const takeover = { master: 'n2', losesSlave: true };
 
 it('a failover that leaves an app without its slave is a problem, with both ways to clear it', async () => {
   const deploy = 'covey app deploy https://h/shop main --same-commit';

@@ -16,7 +16,6 @@ it.each<[string, { commit: string; master?: string; newest?: boolean }, object |
 ])('a deploy with changed variables %s', (_, spec, reuse) => {
   const deploy = {
     operation: { dryRun: false },
-    course: {},
     spec: { master: 'n1', ...spec },
     fetch: { folder: '/deploy/shop-second', project: 'shop' },
     settings: settingsOf('v2'),
@@ -40,7 +39,6 @@ it.each<[string, object, object | undefined]>([
   const spec = { master: 'n1', commit: 'running', ...more };
   const deploy = {
     operation: { dryRun: false },
-    course: {},
     spec,
     commit: spec.commit,
     fetch: { folder: '/deploy/shop-second', project: 'shop' },
@@ -58,7 +56,6 @@ it.each([
 ])('a new app from %s', (_, refresh, hasRunElsewhere) => {
   const deploy = {
     operation: { dryRun: false },
-    course: {},
     spec: { master: 'n1', commit: 'first', refresh },
     commit: 'first',
     fetch: { folder: '/deploy/shop-first', project: 'shop' },
@@ -79,7 +76,6 @@ it.each([
   (master, policy) => {
     const deploy = {
       operation: { app: 'shop', dryRun: false },
-      course: {},
       spec: { master, commit: 'running' },
       commit: 'running',
       fetch: { folder: '/deploy/shop@second', project: 'shop' },
