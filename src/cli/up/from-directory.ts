@@ -225,7 +225,7 @@ async function commitWithoutData(
  * Returns the repository under which `covey app push` or `covey app deploy` would deploy a directory.
  * Both deploy only the root of a repository, so it is empty for any other directory.
  */
-async function sourceHistoryOf(root: string, signal: AbortSignal): Promise<SourceHistory> {
+export async function sourceHistoryOf(root: string, signal: AbortSignal): Promise<SourceHistory> {
   const git = (...args: string[]) => queryGit(root, args, signal);
   if ((await git('rev-parse', '--show-toplevel')) !== root) return {};
   const pushedName = await git('config', '--local', '--get', NAME_CONFIG_KEY);
