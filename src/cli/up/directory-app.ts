@@ -3,11 +3,11 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { listApps } from '../names/resolve.ts';
 import type { CliSession } from '../session.ts';
-import { sourceHistoryOf } from './from-directory.ts';
 import { isSameDirectory } from './origin/compare-origins.ts';
 import { readLocalOrigin } from './origin/local-origin.ts';
 import { storedOriginsOf } from './origin/other-project.ts';
 import { findSourceDirectory, hasComposeFile } from './project-directory.ts';
+import { sourceHistoryOf } from './pushed-source.ts';
 import { defaultAppName, openSource } from './source.ts';
 import { candidateApps } from './target.ts';
 

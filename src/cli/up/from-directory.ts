@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { otherAppError } from '../../access/deploy-token.ts';
-import { normaliseRepo } from '../../app/identity.ts';
 import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
@@ -9,7 +8,6 @@ import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { NAME_CONFIG_KEY } from '../apps/checkout.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { indentMessage, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, interruptible, withPeer } from '../session.ts';
@@ -23,18 +21,12 @@ import { withOrigin } from './origin/compare-origins.ts';
 import { readLocalOrigin } from './origin/local-origin.ts';
 import { describeOtherOrigin, describeOtherSource, storedOriginsOf } from './origin/other-project.ts';
 import { terminalPrompt } from './prompt.ts';
-import { queryGit } from './query-git.ts';
+import { sourceHistoryOf } from './pushed-source.ts';
 import { askAboutSharedStorage } from './shared-storage.ts';
 import { ignoredShellWarnings } from './shell-variables.ts';
 import { defaultAppName, openSource } from './source.ts';
 import { countText } from './summary-text.ts';
-import {
-  confirmReplacement,
-  findUpTarget,
-  placementRequestOf,
-  type SourceHistory,
-  type UpTarget,
-} from './target.ts';
+import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
 import type { UpFlags } from './up-flags.ts';
 import { type PreparedUpload, prepareUpload } from './upload/prepare-upload.ts';
 import { sendUpload } from './upload/send-upload.ts';
@@ -219,19 +211,4 @@ async function commitWithoutData(
   if (seeded.length === 0) return '';
   const selection = await uploadPathsOf(root, analysis, [...existing, ...seeded]);
   return (await prepareUpload(root, selection, signal)).commit;
-}
-
-/**
- * Returns the repository under which `covey app push` or `covey app deploy` would deploy a directory.
- * Both deploy only the root of a repository, so it is empty for any other directory.
- */
-export async function sourceHistoryOf(root: string, signal: AbortSignal): Promise<SourceHistory> {
-  const git = (...args: string[]) => queryGit(root, args, signal);
-  if ((await git('rev-parse', '--show-toplevel')) !== root) return {};
-  const pushedName = await git('config', '--local', '--get', NAME_CONFIG_KEY);
-  const origin = normaliseRepo(await git('config', '--local', '--get', 'remote.origin.url'));
-  return {
-    repo: pushedName === '' ? origin || undefined : `covey:${pushedName}`,
-    branch: await git('symbolic-ref', '--quiet', '--short', 'HEAD'),
-  };
 }
