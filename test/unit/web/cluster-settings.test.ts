@@ -23,7 +23,8 @@ test('the displayed command reads a secret from the input, and passes other valu
     { key: 'login.secret', value: 'pw', secret: true },
     { key: 'login.roles', value: 'a: admin\nb: viewer', secret: false },
   ]);
-  expect(parseSettingArguments(command.slice(2), {})).toEqual({
+  expect(command.slice(0, 3)).toEqual(['cluster', 'config', 'set']);
+  expect(parseSettingArguments(command.slice(3), {})).toEqual({
     values: { 'login.roles': 'a: admin\nb: viewer' },
     inputKey: 'login.secret',
   });
