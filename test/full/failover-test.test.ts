@@ -148,7 +148,7 @@ volumes:
     // The copy may be removed before this command has finished.
     await runOn('node2', inCopy('head -c 8M /dev/urandom > /large'));
     const { exitCode, all } = await cli;
-    expect(all).toMatch(new RegExp(`its 2[0-2]([.]\\d)?M exceed the disk limit of ${TENANT}`));
+    expect(all).toMatch(new RegExp(`its 2[0-2]([.]\\d)? MiB exceed the disk limit of ${TENANT}`));
     expect(exitCode).not.toBe(0);
     await copyIsRemoved();
   }, 90_000);

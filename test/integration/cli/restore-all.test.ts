@@ -56,7 +56,7 @@ test('restores all missing apps, even if one of them fails', async () => {
       { app: 'shop', master: 'n2', fromBackup: true, at: '' },
     ],
   ]);
-  expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nblog +2026-03-01T09:00:00Z +1G +n1\n/);
+  expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nblog +2026-03-01T09:00:00Z +1 GiB +n1\n/);
   expect(stdout).toContain('blog: It does not build.');
   expect(stdout).toMatch(/Restored 2 of 3 apps[.]$/);
 });
@@ -74,7 +74,7 @@ test("--at selects the backup, and the plan shows that backup's time", async () 
   const { peer, requests } = await startCluster();
   const args = ['restore', '--all', '--from-backup', '--at', '2026-02-01', '--yes'];
   const { stdout } = await covey([...args, ...peer]);
-  expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nshop +2026-01-31T09:00:00Z +1G +n2\n/);
+  expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nshop +2026-01-31T09:00:00Z +1 GiB +n2\n/);
   expect(requests).toEqual([{ app: 'shop', master: 'n2', fromBackup: true, at: '2026-02-01' }]);
 });
 

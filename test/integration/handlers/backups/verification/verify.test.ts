@@ -87,7 +87,7 @@ describe('a backup verification', () => {
     const done = progress.flatMap(({ step }) => (step?.state === 'DONE' ? [step.id] : []));
     expect(done).toEqual(['load@n2', 'start@n2', 'ask@n2', 'clear@n2']);
     expect(progress.at(-1)?.outcome).toMatchObject({ app: APP });
-    const found = `web:${node.port} responds with 200 “first”, the live site responds with 200 “second”; 1 file (5B)`;
+    const found = `web:${node.port} responds with 200 “first”, the live site responds with 200 “second”; 1 file (5 B)`;
     expect(verificationState()).toMatchObject({
       good: { node: 'n2', found: expect.stringContaining(found) },
     });
