@@ -76,7 +76,7 @@ const volume = `${STORE}/volumes/${project}_data`;
  * The two backup methods. Each makes one backup and returns the size of its repository in bytes.
  */
 const methods = {
-  'covey backup': async () => {
+  'covey backup create': async () => {
     await execOrThrow('node2', ['covey', 'backup', name]);
     return sizeOf('node2', COVEY_REPOSITORY);
   },
@@ -113,7 +113,7 @@ try {
     archive,
   );
   await script('node1', FILL, volume, values.size);
-  const results = { 'covey backup': [], 'restic on a plain copy': [] } as Record<
+  const results = { 'covey backup create': [], 'restic on a plain copy': [] } as Record<
     Method,
     { stored: number; ms: number }[]
   >;

@@ -203,14 +203,14 @@ try {
   const plain = await step(print, 'stop, copy and start: done', () => measurePlainCopy(old));
   await removePlainCopy();
   await startWrites(old);
-  const imported = await step(print, 'covey import: done', () => measureImport(old, home));
+  const imported = await step(print, 'covey app import: done', () => measureImport(old, home));
   const rows = await assertSameRows(old);
 
   const row = (name: string, { stopMs, copyMs, startMs, downtimeMs }: Downtime) => [
     name,
     ...[stopMs, copyMs, startMs, downtimeMs].map((ms) => `${(ms / 1000).toFixed(1)} s`),
   ];
-  const table = [row('stop, rsync and start', plain), row('covey import', imported)];
+  const table = [row('stop, rsync and start', plain), row('covey app import', imported)];
   print(`\n${markdown([`${values.size} MB`, 'stop', 'copy', 'start', 'downtime'], table)}`);
   const ratio = imported.downtimeMs / plain.downtimeMs;
   print(`\nratio: ${ratio.toFixed(2)} (target: at most ${TARGET_RATIO}). All ${rows} rows were imported.`);
