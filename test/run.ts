@@ -94,6 +94,8 @@ async function runSuite(
   const directory = await output(command('mktemp', '-d', '-t', 'covey-test-XXXXXX'));
   const file = join(directory, 'report.json');
   try {
+    // The tests of the web UI load `dist/web`, which may be missing or from an earlier commit.
+    if (name === 'integration') await output(command('npm', 'run', 'build'));
     const reporters = [
       '--reporter=default',
       '--reporter=./test/sharding/reporter.ts',
