@@ -86,6 +86,8 @@ export const OLD_APP_COMMANDS: ReadonlyMap<string, { subcommand: string; flags: 
     ['failover', { subcommand: 'show', flags: ['--wait'] }],
   ]);
 
+const NOUNS_WITH_OLD_SUBCOMMANDS = ['config', 'env', 'dns', 'floating-ip', 'cluster'];
+
 /** The flags of `failover APP on|off`. */
 const FAILOVER_FLAGS = ['--after', '--max-age', '--rebuild', '--no-rebuild', '--plan', '--wait'];
 
@@ -103,6 +105,9 @@ export interface Translation {
 export function translateLine(line: readonly string[]): Translation {
   const [noun = '', ...rest] = line;
   const old = OLD_APP_COMMANDS.get(noun);
+  const [word, topic] = rest;
+  if (word === 'help' && topic !== undefined && NOUNS_WITH_OLD_SUBCOMMANDS.includes(noun))
+    return { line: replaceOldCommand([noun, topic, '--help']) };
   if (old === undefined) return { line: replaceOldCommand(line) };
   const { operands, flags } = splitArguments(rest);
   const [first, second] = operands;

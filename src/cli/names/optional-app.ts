@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { isInPeerImage } from '../../config/cli-environment.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { APP_HELP } from '../options.ts';
@@ -22,10 +23,12 @@ export async function appOrDefault(typed: string | undefined, command: Command):
   return await withPeer(command, async (session) => {
     const apps = await findDirectoryApps(session);
     const [app] = apps;
-    if (app === undefined)
-      return command.error(
-        'error: No app was named, and `covey up` has deployed none from this directory. Run `covey app list` to see the apps.',
-      );
+    if (app === undefined) {
+      const cause = isInPeerImage()
+        ? "covey's container does not see this directory"
+        : '`covey up` has deployed none from this directory';
+      return command.error(`error: No app was named, and ${cause}. Run \`covey app list\` to see the apps.`);
+    }
     if (apps.length === 1) return announce(app, session);
     const names = sanitizeLine(apps.map(({ name }) => name).join(', '));
     return command.error(`error: Several apps were deployed from this directory: ${names}. Name one.`);

@@ -1,9 +1,11 @@
 import { namedAppSource } from '../../app/identity.ts';
+import { isInPeerImage } from '../../config/cli-environment.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { matchPrefix } from '../names/match.ts';
 import { listApps } from '../names/resolve.ts';
 import type { CliSession } from '../session.ts';
 import { nameOfDirectory } from './directory-app.ts';
+import { findSourceDirectory, hasComposeFile } from './project-directory.ts';
 import { findUpTarget } from './target.ts';
 
 /**
@@ -11,6 +13,9 @@ import { findUpTarget } from './target.ts';
  * directory, if it has this name. Any other unknown name may be a typing error.
  */
 export async function findNewAppSource(name: string, session: CliSession) {
+  const { root } = await findSourceDirectory(undefined, {});
+  // On a node, `covey secret` runs in the peer's container, which does not see the user's directory.
+  if (isInPeerImage() || !(await hasComposeFile(root))) return undefined;
   if (name !== (await nameOfDirectory(session.signal))) return undefined;
   if (matchPrefix(name, await listApps(session), 'word').length > 0) return undefined;
   const { existing } = await findUpTarget(session, { name, isExplicit: false }, {});

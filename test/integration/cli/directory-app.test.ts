@@ -224,6 +224,13 @@ describe("a secret before the app's first `covey up`", () => {
     expect(requests).toEqual([]);
   });
 
+  test('is rejected in a directory without a compose file', async () => {
+    const { requests, run } = await startPeer();
+    await rm(join(shop, 'compose.yaml'));
+    expect(await run('secret set shop key')).toMatchObject({ exitCode: 66 });
+    expect(requests).toEqual([]);
+  });
+
   test.each([
     ['with --name', 'up --yes --name store', []],
     ['if the name is a prefix of another app', 'up --yes', [{ name: 'shop.com_main.11111', branch: 'main' }]],

@@ -110,6 +110,14 @@ it.each(['logs web', 'app show', 'app source', 'snapshots', 'domain list'])(
   },
 );
 
+it.each(['env list shop', 'snapshots shop', 'move shop --to node2'])(
+  'runs covey %s in a container, also in a project',
+  async (line) => {
+    await write('compose.yaml', '');
+    expect((await covey(line)).stdout).toMatch(/^container: /);
+  },
+);
+
 it('passes on standard input, the SSH agent and the exit status, also on the first run', async () => {
   const env = { SSH_AUTH_SOCK: '/agent', SCRIPT: 'cat; echo "$SSH_AUTH_SOCK"; exit 7' };
   const { stdout, exitCode } = await covey('run shop web -- cat', env, 'typed\n');

@@ -103,6 +103,14 @@ test.each([
   for (const key of ['slave', 'remove']) expect(key in parsed.options).toBe(key in options);
 });
 
+test.each([
+  ['config help get', 'cluster config show --help'],
+  ['cluster help add', 'node add --help'],
+  ['env help set', 'env set --help'],
+])('covey %s means covey %s', (line, meaning) => {
+  expect(translateLine(line.split(' ')).line.join(' ')).toBe(meaning);
+});
+
 test('an invalid value for an old flag is a usage error that names the flag', async () => {
   await expect(parseLine(['drill', 'shop', '--longest', '2d'])).rejects.toThrow(
     "option '--longest <time>' argument '2d' is invalid",
