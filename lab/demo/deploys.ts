@@ -50,7 +50,7 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
     await destroyEarlierDemoApps();
     await copyExample(book.directory);
     // covey would choose the nodes, but the following steps depend on them.
-    const nodes = ['--master', 'node1', '--slave', 'node2'];
+    const nodes = ['--master', 'node1', '--replica', 'node2'];
     const { exitCode } = await coveyUp(
       book,
       '--domain',
@@ -104,7 +104,7 @@ async function destroyEarlierDemoApps(): Promise<void> {
   const { apps = [] } =
     (await queryJson<{ apps?: { repo: string; branch: string; urls: string[] }[] }>('node1', 'apps')) ?? {};
   for (const app of apps.filter(({ urls }) => urls.some((url) => url.includes(SITE)))) {
-    const { exitCode } = await covey('node1', 'destroy', app.repo, app.branch, '--yes');
+    const { exitCode } = await covey('node1', 'app', 'destroy', app.repo, app.branch, '--yes');
     expect(exitCode === 0, 'to destroy the app of an earlier demo');
   }
 }

@@ -27,7 +27,7 @@ it('suggests a command that adds an unknown host key, and keeps the other keys',
   const { root, restic, port, hintFor, knownHosts } = await setUp();
   const url = `sftp://root@127.0.0.1:${port}/${root}/store`;
   const [, command] = /`(\(covey .*)`/.exec(await hintFor(url)) ?? [];
-  const cli = 'covey() { if [ "$2" = get ]; then echo "# other"; else cat > "$FILE"; fi; }';
+  const cli = 'covey() { if [ "$3" = show ]; then echo "# other"; else cat > "$FILE"; fi; }';
   await runCommand('sh', ['-c', `${cli}; ${command}`], { env: { FILE: knownHosts } });
   expect(await readFile(knownHosts, 'utf8')).toMatch(/^# other\n/);
   await restic.create(repositoryAt(url), signal);
