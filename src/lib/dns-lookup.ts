@@ -15,8 +15,6 @@ export interface LookupOptions {
   resolver?: string | undefined;
   /** Replaces port 53 of a zone's name servers in tests. */
   port?: number;
-  /** Cancels the queries, which then count as unanswered. */
-  signal?: AbortSignal;
 }
 
 /**
@@ -41,7 +39,8 @@ export async function lookupAuthoritative(
 /** Like `lookupAuthoritative`, but queries the node's resolver. */
 export async function lookupCached(
   host: string,
-  { resolver, signal }: LookupOptions = {},
+  { resolver }: LookupOptions = {},
+  signal?: AbortSignal,
 ): Promise<string[] | undefined> {
   const answer = await queryServer(host, resolver, signal);
   if (answer === 'no-response') return undefined;
@@ -52,14 +51,14 @@ export async function lookupCached(
 async function queryZones(host: string, options: LookupOptions) {
   const labels = host.split('.');
   const zones = labels.slice(1).map((_, index) => labels.slice(-index - 2).join('.'));
-  let answer = await queryServers(host, options.nameServers ?? [], options);
-  for (const zone of zones) answer ??= await queryServers(host, await nameServersOf(zone, options), options);
+  let answer = await queryServers(host, options.nameServers ?? []);
+  for (const zone of zones) answer ??= await queryServers(host, await nameServersOf(zone, options));
   return answer;
 }
 
 /** Merges the answers, because a CA may query any server. Returns undefined if none has one. */
-async function queryServers(host: string, servers: readonly string[], { signal }: LookupOptions) {
-  const all = await Promise.all(servers.map((server) => queryServer(host, server, signal)));
+async function queryServers(host: string, servers: readonly string[]) {
+  const all = await Promise.all(servers.map((server) => queryServer(host, server)));
   const answers = all.filter((answer) => typeof answer !== 'string');
   const lists = answers.flatMap((answer) => ('addresses' in answer ? [answer.addresses] : []));
   if (lists.length === 0) return answers[0];
@@ -67,8 +66,8 @@ async function queryServers(host: string, servers: readonly string[], { signal }
   return { addresses: isMissing ? [] : [...new Set(lists.flat())].sort() };
 }
 
-async function nameServersOf(zone: string, { resolver: server, port = 53, signal }: LookupOptions) {
-  const resolver = createResolver(server, signal);
+async function nameServersOf(zone: string, { resolver: server, port = 53 }: LookupOptions) {
+  const resolver = createResolver(server);
   // Most names are not zones. After any other failure, the lookup falls back to the resolver.
   const none = (): string[] => [];
   const names = (await resolver.resolveNs(zone).catch(none)).sort().slice(0, MAX_NAME_SERVERS);

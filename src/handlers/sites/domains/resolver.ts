@@ -22,7 +22,7 @@ const CRITICAL_FLAG = 128;
  */
 export function createDomainResolver(server?: string): DomainResolver {
   return {
-    addresses: (host, signal) => lookupCached(host, { resolver: server, signal }),
+    addresses: (host, signal) => lookupCached(host, { resolver: server }, signal),
     caa: async (name, signal) => {
       if (signal.aborted) return undefined;
       const records = await createResolver(server, signal)
