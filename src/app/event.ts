@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
 import { identify } from './identity.ts';
 
 const repo = z.string().trim().min(1);
@@ -53,7 +54,7 @@ export function readEvent({ name, payload }: RawEvent): EventRequest {
       hint: `Use one of these events: ${Object.keys(payloads).join(', ')}.`,
     });
   }
-  const json = parseJson(payload);
+  const json = readJson(payload, z.unknown());
   const parsed = payloads[name].safeParse(json);
   if (parsed.success) return { name, payload: parsed.data } as EventRequest;
   const problems = parsed.error.issues.map(
@@ -71,7 +72,7 @@ export function readEvent({ name, payload }: RawEvent): EventRequest {
  * any records. Returns an empty list if the payload does not identify them.
  */
 export function appsOfEvent({ name, payload }: RawEvent): string[] {
-  const json = parseJson(payload);
+  const json = readJson(payload, z.unknown());
   const target = payloads.migrate.safeParse(json);
   if (target.success && name === 'migrate') return appsOf(target.data);
   const parsed = z.object({ repo, branch }).safeParse(json);
@@ -103,12 +104,4 @@ function appsOf({ repo: url, branch: name, target }: AppReference): string[] {
 
 function isSame([source, target]: readonly string[]): boolean {
   return source !== undefined && source === target;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined; // the caller reports the expected format
-  }
 }

@@ -9,6 +9,7 @@ import {
   type Takeover,
   takeoverSchema,
 } from './definition/takeover.ts';
+import { appModelOf } from './model.ts';
 import { type OutsideResources, unreplicatedLocations } from './outside-resources.ts';
 
 /**
@@ -169,8 +170,8 @@ export function describeFailover(record: ProtectionFields) {
   const { replica, failover, suspension = '' } = protectionGoalOf(record);
   const limits = failoverLimits({ takeover: automaticFailoverOf(record) });
   const intervals = intervalsOf(record).filter((ms) => ms > 0);
-  // The volumes of an app with settings are replicated together, at their shortest interval.
-  const interval = record.settings ? Math.min(...intervals) : Math.max(...intervals);
+  // A snapshot set is replicated at the shortest interval of its volumes.
+  const interval = appModelOf(record).usesSnapshotSets ? Math.min(...intervals) : Math.max(...intervals);
   return {
     automatic: failover === 'automatic',
     suspension,

@@ -1,5 +1,6 @@
 import { ownedVolumes } from './claims.ts';
 import type { HostNeeds } from './definition/host-needs.ts';
+import { appModelOf } from './model.ts';
 import type { AppRecord, NamedRecord } from './record.ts';
 
 /**
@@ -13,7 +14,7 @@ export function takeoverNeedsOf(
 ): HostNeeds {
   const isArriving = (volume: string) => others.some((other) => ownedVolumes(other).includes(volume));
   // An app without settings keeps starting on the empty directory that Docker creates.
-  const required = paths.filter(({ isCreated }) => record.settings || !isCreated);
+  const required = paths.filter(({ isCreated }) => appModelOf(record).inspectsData || !isCreated);
   // The address may be the gateway of a network that does not exist yet.
   const hasOwnAddresses = host.networks.some(({ subnets }) => subnets);
   const addresses = hasOwnAddresses ? [] : host.ports.flatMap(({ address }) => address || []);

@@ -1,4 +1,3 @@
-import { createInterface } from 'node:readline/promises';
 import type { Command } from 'commander';
 import type { PastOperation__Output as PastOperation } from '../generated/covey/v1/PastOperation.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
@@ -9,6 +8,7 @@ import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import { withFullAppName } from './call-and-print.ts';
 import { discardsWrites, withWritesConsent } from './discard-writes.ts';
 import { sanitizeLine } from './output.ts';
+import { promptOnTerminal } from './prompt.ts';
 import { type CliSession, withPeer } from './session.ts';
 import { type OperationResult, type ProgressOptions, showOperationProgress } from './show-progress.ts';
 
@@ -101,14 +101,7 @@ export async function askForConfirmation(
   question: string,
   { signal, shorten }: Pick<CliSession, 'signal' | 'shorten'>,
 ): Promise<boolean> {
-  const prompt = `${await shorten(question)} [y/N] `;
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    const answer = await terminal.question(prompt, { signal });
-    return /^y(es)?$/i.test(answer.trim());
-  } finally {
-    terminal.close();
-  }
+  return /^y(es)?$/i.test(await promptOnTerminal(`${await shorten(question)} [y/N] `, signal));
 }
 
 /**

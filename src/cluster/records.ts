@@ -102,8 +102,3 @@ export function existingAppsOf(records: AppRecords): ExistingApp[] {
     ...(record.former_sources && { formerSources: record.former_sources }),
   }));
 }
-
-export const nodeNotFoundError = (node: string): CoveyError =>
-  new CoveyError('not-found', `There is no node ${node}.`, {
-    hint: 'Run `covey node list` to list the nodes.',
-  });

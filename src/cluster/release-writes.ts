@@ -1,3 +1,4 @@
+import { userSettingsOf } from '../app/model.ts';
 import type { NamedRecord } from '../app/record.ts';
 import type { ReleaseWrites } from '../app/release-writes.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
@@ -22,8 +23,8 @@ export function reportedWritesOf(nodes: readonly NodeStatus[], { name, record }:
  * Whether unprotected writes stop the app's operations and its automatic failover. An app without
  * settings only gets warnings, and a preview is disposable.
  */
-export const areWritesGuarded = ({ settings, trial }: NamedRecord['record']): boolean =>
-  Boolean(settings && !settings.data_only && !trial);
+export const areWritesGuarded = (record: NamedRecord['record']): boolean =>
+  Boolean(userSettingsOf(record) && !record.trial);
 
 /** Returns the sentences that explain how to protect the writes, or to mark them as disposable. */
 export function unprotectedWritesFix(app: string, { paths, replaced }: ReleaseWrites): string {

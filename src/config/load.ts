@@ -29,9 +29,6 @@ export interface NodeConfig {
   origins: ReadonlyMap<string, string>;
 }
 
-/** Like `loadNodeConfig`, without the origins. */
-export const loadConfig = (sources: ConfigSources = {}): Config => loadNodeConfig(sources).config;
-
 /**
  * Loads the peer's settings. The file (`/etc/covey/covey.yml` or `COVEY_CONFIG`) overrides the
  * defaults, and the environment overrides the file. The variable for `driver.pluginDir` is

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
-import { sleep } from '../lib/sleep.ts';
+import { retry } from '../lib/retry.ts';
 import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 import type { ConsulEvent } from './events.ts';
@@ -202,18 +202,8 @@ export function compareClaims(a: ClaimRecord, b: ClaimRecord): number {
  * Retries while Consul is unavailable. Each attempt checks the stored state first, so an attempt
  * with an unknown outcome is safe to repeat.
  */
-async function retryWhileUnavailable<T>(
-  attempt: () => Promise<T>,
-  signal = new AbortController().signal,
-): Promise<T> {
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!(error instanceof CoveyError) || error.code !== 'unavailable' || signal.aborted) throw error;
-      await sleep(RETRY_MS, signal);
-    }
-  }
+function retryWhileUnavailable<T>(attempt: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  return retry(attempt, { intervalMs: RETRY_MS, shouldRetry: ({ code }) => code === 'unavailable' }, signal);
 }
 
 async function storeIfAbsent(kv: Kv, id: string, stored: StoredClaim, signal?: AbortSignal): Promise<void> {

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { asObject } from '../lib/json.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { ConsulClient } from './client.ts';
 
@@ -248,8 +249,4 @@ function normalizeFields(fields: Record<string, unknown>): Record<string, unknow
       .filter(([, value]) => value !== null)
       .map(([key, value]) => [normalizeConsulField(key), value]),
   );
-}
-
-function asObject(value: unknown): Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : {};
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import { retry } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import type { ConsulClient } from './client.ts';
 import { createConsulMembers } from './members.ts';
@@ -124,17 +125,13 @@ async function retryDestroy(destroy: () => Promise<unknown>): Promise<void> {
 /** Creates the session. Retries if the node has just joined and is not yet in Consul's catalog. */
 async function create(consul: ConsulClient, { name, behavior, signal = never }: ConsulSessionOptions) {
   const settings = { name, behavior, ttl: `${TTL_S}s`, lockdelay: '0s', checks: [] as string[] };
-  const retryUntil = performance.now() + TTL_S * 1000;
-  for (;;) {
+  const attempt = async () => {
     const sentAt = performance.now();
-    try {
-      const { body } = await consul.call((o) => consul.raw.session.create({ ...o, ...settings }), { signal });
-      return { id: z.object({ ID: z.string() }).parse(body).ID, sentAt };
-    } catch (error) {
-      if (!/missing node registration/i.test(asCoveyError(error).message) || sentAt > retryUntil) throw error;
-      await sleep(RETRY_MS, signal);
-    }
-  }
+    const { body } = await consul.call((o) => consul.raw.session.create({ ...o, ...settings }), { signal });
+    return { id: z.object({ ID: z.string() }).parse(body).ID, sentAt };
+  };
+  const shouldRetry = ({ message }: CoveyError) => /missing node registration/i.test(message);
+  return await retry(attempt, { intervalMs: RETRY_MS, timeoutMs: TTL_S * 1000, shouldRetry }, signal);
 }
 
 /**

@@ -72,7 +72,7 @@ async function unlessRemoved<T>(fallback: T, work: () => Promise<T>): Promise<T>
   try {
     return await work();
   } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT') || hasCode(thrown, 'ENODEV')) return fallback;
+    if (hasCode(thrown, 'ENOENT', 'ENODEV')) return fallback;
     throw thrown;
   }
 }

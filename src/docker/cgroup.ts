@@ -1,8 +1,8 @@
-import { access, mkdir, readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import path from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
-import { hasCode } from '../lib/files.ts';
+import { ifExists, isAccessible } from '../lib/files.ts';
 
 interface Limits {
   cpus?: number | undefined;
@@ -26,11 +26,8 @@ const BUILD_CPU_WEIGHT = 10;
  * Errors: `failed`.
  */
 export async function limitCgroup(root: string, name: string, limits: Limits): Promise<boolean> {
-  const entries = await readdir(root).catch((thrown): string[] => {
-    // The peer was started from the compose file of an older version, which has no such mount.
-    if (hasCode(thrown, 'ENOENT')) return [];
-    throw thrown;
-  });
+  // The compose file of an older version has no such mount.
+  const entries = (await ifExists(readdir(root))) ?? [];
   const halfOfMemory = Math.floor(totalmem() / 2);
   const { cpus = Math.max(1, availableParallelism() / 2), memory = halfOfMemory } = limits;
   const quota = Math.max(1_000, Math.floor(cpus * CPU_PERIOD_US));
@@ -81,9 +78,5 @@ export async function limitCgroup(root: string, name: string, limits: Limits): P
 
 /** Skips a missing file. Kernels without swap accounting have no swap limit files. */
 async function setIfExists(file: string, value: number): Promise<void> {
-  const fileExists = await access(file).then(
-    () => true,
-    () => false, // For root, the only possible cause is a missing file.
-  );
-  if (fileExists) await writeFile(file, `${value}`, { flag: 'r+' });
+  if (await isAccessible(file)) await writeFile(file, `${value}`, { flag: 'r+' });
 }

@@ -1,4 +1,5 @@
-import { access, statfs } from 'node:fs/promises';
+import { statfs } from 'node:fs/promises';
+import { isAccessible } from '../lib/files.ts';
 import type { Engine } from './engine.ts';
 
 /** The disk on which Docker stores images and containers. Sizes are in bytes. */
@@ -19,10 +20,7 @@ export async function readDockerDisk(
 ): Promise<DockerDisk> {
   const { root } = await engine.storage({ signal });
   // If the directory is not visible, the peer runs in a container, whose root is on Docker's disk.
-  const isVisible = await access(root).then(
-    () => true,
-    () => false,
-  );
+  const isVisible = await isAccessible(root);
   const { blocks, bavail, bfree, bsize, files, ffree } = await statfs(isVisible ? root : '/');
   return {
     root,

@@ -4,6 +4,7 @@ import { JOURNAL_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import type { Lock } from '../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
 import { actionSchema, stepKindOf } from './actions/table.ts';
 import { operationName, type Plan, type Step } from './plan.ts';
 
@@ -181,18 +182,11 @@ export async function loadJournalsByApp(
   const all = await kv.list(JOURNAL_PREFIX, { signal, consistent: true });
   return new Map(
     all.flatMap(({ key, value }) => {
-      const entry = tryParseEntry(value);
+      // The next holder of the app's lock reports an unreadable entry.
+      const entry = readJson(value, entrySchema);
       return entry ? [[key.slice(JOURNAL_PREFIX.length), entry] as const] : [];
     }),
   );
-}
-
-function tryParseEntry(value: string): JournalEntry | undefined {
-  try {
-    return entrySchema.parse(JSON.parse(value));
-  } catch {
-    return undefined; // the next holder of that app's lock gets the error
-  }
 }
 
 /** Returns the entry of an operation that has not started any step. */

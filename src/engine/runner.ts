@@ -157,7 +157,7 @@ export async function runAndReportStep(
   try {
     const result = await options.performer.run(step, {
       signal: options.signal,
-      report: (percent, detail) => reportState('RUNNING', percent, detail),
+      report: (detail, percent = -1) => reportState('RUNNING', percent, detail),
       results,
     });
     reportState('DONE', 100, '');
@@ -197,7 +197,7 @@ export async function undoSteps(
     try {
       const undone = await options.performer.undo(step, result, {
         signal: AbortSignal.timeout(options.undoTimeoutMs),
-        report: (percent, detail) => reportState('UNDOING', percent, detail),
+        report: (detail, percent = -1) => reportState('UNDOING', percent, detail),
       });
       remarks.push(...undoRemarksOf(undone).map((remark) => `${step.node} ${remark}`));
       await options.journal.undone(step);

@@ -268,6 +268,6 @@ async function isDirectory(target: string): Promise<boolean> {
 
 async function removeIfEmpty(dir: Buffer): Promise<void> {
   await rmdir(dir).catch((thrown) => {
-    if (!hasCode(thrown, 'ENOTEMPTY') && !hasCode(thrown, 'ENOENT')) throw thrown;
+    if (!hasCode(thrown, 'ENOTEMPTY', 'ENOENT')) throw thrown;
   });
 }

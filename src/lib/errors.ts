@@ -59,6 +59,13 @@ export function asCoveyError(thrown: unknown): CoveyError {
   return new CoveyError('internal', String(thrown));
 }
 
+/** Returns a `catch` handler that ignores only the errors with this code. */
+export const ignoreCode =
+  (code: ErrorCode) =>
+  (thrown: unknown): undefined => {
+    if (asCoveyError(thrown).code !== code) throw thrown;
+  };
+
 /** Returns the result of `read`, or undefined if it throws `invalid`. Other errors propagate. */
 export function unlessInvalid<T>(read: () => T): T | undefined {
   try {
@@ -68,3 +75,13 @@ export function unlessInvalid<T>(read: () => T): T | undefined {
     throw thrown;
   }
 }
+
+export const nodeNotFoundError = (node: string): CoveyError =>
+  new CoveyError('not-found', `There is no node ${node}.`, {
+    hint: 'Run `covey node list` to list the nodes.',
+  });
+
+export const serviceNotFoundError = (app: string, service: string, known: Iterable<string>): CoveyError =>
+  new CoveyError('not-found', `${app} has no service ${service}.`, {
+    hint: `Choose one of these services: ${[...known].join(', ')}.`,
+  });

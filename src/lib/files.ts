@@ -1,5 +1,17 @@
 import { randomUUID } from 'node:crypto';
-import { access, link, mkdir, open, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import {
+  access,
+  link,
+  mkdir,
+  mkdtemp,
+  open,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  stat,
+  writeFile,
+} from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { CoveyError } from './errors.ts';
 
@@ -15,7 +27,7 @@ export async function ifExists<T>(operation: Promise<T>): Promise<T | undefined>
 
 /** A `catch` handler that ignores only the error for a path that does not exist. */
 export function ignoreMissing(thrown: unknown): undefined {
-  if (!hasCode(thrown, 'ENOENT') && !hasCode(thrown, 'ENOTDIR')) throw thrown;
+  if (!hasCode(thrown, 'ENOENT', 'ENOTDIR')) throw thrown;
 }
 
 export async function pathExists(target: string): Promise<boolean> {
@@ -23,10 +35,17 @@ export async function pathExists(target: string): Promise<boolean> {
     await access(target);
     return true;
   } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT') || hasCode(thrown, 'ENOTDIR')) return false;
+    if (hasCode(thrown, 'ENOENT', 'ENOTDIR')) return false;
     throw thrown;
   }
 }
+
+/** Like `pathExists`, but returns false whatever the reason is, such as a missing permission. */
+export const isAccessible = (path: string): Promise<boolean> =>
+  access(path).then(
+    () => true,
+    () => false,
+  );
 
 /** Returns false also for a path that is inaccessible for any reason. */
 export const isDirectory = (path: string): Promise<boolean> =>
@@ -104,6 +123,19 @@ export async function writeNewFile(
   }
 }
 
+/** Runs `work` with a new private directory whose path starts with `prefix`, and deletes it afterwards. */
+export async function withTemporaryDirectory<T>(
+  prefix: string,
+  work: (directory: string) => Promise<T>,
+): Promise<T> {
+  const directory = await mkdtemp(prefix);
+  try {
+    return await work(directory);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
 /** Flushes a directory's entries to disk. Flushing a file does not make its rename durable. */
 export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path);
@@ -139,7 +171,7 @@ function unescapeMount(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
 }
 
-/** Returns whether `thrown` is a system error with this code, such as `ENOENT`. */
-export function hasCode(thrown: unknown, code: string): boolean {
-  return thrown instanceof Error && 'code' in thrown && thrown.code === code;
+/** Returns whether `thrown` is a system error with one of these codes, such as `ENOENT`. */
+export function hasCode(thrown: unknown, ...codes: string[]): boolean {
+  return thrown instanceof Error && 'code' in thrown && codes.some((code) => code === thrown.code);
 }

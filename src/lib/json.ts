@@ -6,6 +6,17 @@ export type JsonObject = Record<string, unknown>;
 export const isJsonObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
+/** Returns a parsed value if it is an object, and otherwise an empty one. */
+export const asObject = (value: unknown): JsonObject => (isJsonObject(value) ? value : {});
+
+/** Returns the objects of a parsed array. Any other value has none. */
+export const objectsIn = (value: unknown): JsonObject[] =>
+  Array.isArray(value) ? value.filter(isJsonObject) : [];
+
+/** Returns the strings of a parsed array. Any other value has none. */
+export const stringsIn = (value: unknown): string[] =>
+  Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
+
 /**
  * Parses and validates JSON. Returns undefined if the text is not JSON or does not fit the schema.
  */

@@ -1,7 +1,7 @@
 import { type Clock, systemClock } from './clock.ts';
 import { asCoveyError, type CoveyError } from './errors.ts';
 import { createLogFilter } from './log-filter.ts';
-import { sleepOrThrow, sleepUntilTick } from './sleep.ts';
+import { sleep, sleepOrThrow, sleepUntilTick } from './sleep.ts';
 
 /** The range of an exponential backoff, in milliseconds. */
 export interface BackoffRange {
@@ -69,4 +69,34 @@ export async function pollUntil(
     await sleepOrThrow(intervalMs, signal);
   }
   return true;
+}
+
+interface RetryOptions {
+  intervalMs: number;
+  /** Default: no limit. */
+  timeoutMs?: number;
+  /** Is called before each retry. Default: every error is retried. */
+  shouldRetry?(error: CoveyError): boolean;
+}
+
+/**
+ * Repeats an attempt until it succeeds. Throws its last error once the time is over or the signal has
+ * aborted, or the signal's reason if it aborts between two attempts.
+ */
+export async function retry<T>(
+  attempt: () => Promise<T>,
+  { intervalMs, timeoutMs = Number.POSITIVE_INFINITY, shouldRetry = () => true }: RetryOptions,
+  signal?: AbortSignal,
+): Promise<T> {
+  const deadline = performance.now() + timeoutMs;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (thrown) {
+      if (signal?.aborted || performance.now() >= deadline || !shouldRetry(asCoveyError(thrown)))
+        throw thrown;
+    }
+    await sleep(intervalMs, signal);
+    signal?.throwIfAborted();
+  }
 }

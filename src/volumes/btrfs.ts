@@ -166,26 +166,15 @@ export async function assertBtrfs(directory: string): Promise<void> {
     `If this node already has a volume store, mount it: run \`mount ${directory}\` on the host. If that fails, ` +
     "check `dmesg | grep -i btrfs`. Do not format or resize the store's file. On a new node, or one without " +
     'an entry in /etc/fstab, run `node/install.sh --storage-only`, which preserves an existing store.';
-  const type = await statfs(directory).then(
-    (stat) => stat.type,
-    (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return null;
-      throw error;
-    },
-  );
-  if (type === null)
+  const type = (await ifExists(statfs(directory)))?.type;
+  if (type === undefined)
     throw new CoveyError('refused', `The volume store ${directory} does not exist.`, { hint });
   if (type !== BTRFS_MAGIC)
     throw new CoveyError('refused', `The volume store ${directory} is not on BTRFS.`, { hint });
 }
 
 export async function lstatOrNull(target: string) {
-  try {
-    return await lstat(target);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
-  }
+  return (await ifExists(lstat(target))) ?? null;
 }
 
 /**

@@ -207,7 +207,7 @@ async function openDirectory(directory: Buffer): Promise<FileHandle | undefined>
   try {
     return await open(directory, DIRECTORY_FLAGS);
   } catch (thrown) {
-    if (['ENOENT', 'ENOTDIR', 'ELOOP'].some((code) => hasCode(thrown, code))) return undefined;
+    if (hasCode(thrown, 'ENOENT', 'ENOTDIR', 'ELOOP')) return undefined;
     throw thrown;
   }
 }

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { CoveyError } from '../lib/errors.ts';
+import { ignoreCode } from '../lib/errors.ts';
 import {
   type BtrfsOptions,
   hasChangesAfter,
@@ -204,12 +204,7 @@ async function hasStateOfListed(listed: Subvolume, live: Subvolume, options: Btr
 }
 
 async function showIfExists(target: string, options: BtrfsOptions): Promise<Subvolume | null> {
-  try {
-    return await showSubvolume(target, options);
-  } catch (thrown) {
-    if (thrown instanceof CoveyError && thrown.code === 'not-found') return null;
-    throw thrown;
-  }
+  return (await showSubvolume(target, options).catch(ignoreCode('not-found'))) ?? null;
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { CoveyError, nodeNotFoundError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import {
   type AppNeeds,
@@ -274,9 +274,7 @@ function otherSlaveFor(app: AppSummary, master: string, candidates: readonly Nod
 function memberOf(name: string, nodes: readonly NodeSummary[]): NodeSummary {
   const member = nodes.find((each) => each.name === name);
   if (member) return member;
-  throw new CoveyError('not-found', `There is no node ${name}.`, {
-    hint: 'Run `covey node list` to list the nodes.',
-  });
+  throw nodeNotFoundError(name);
 }
 
 function assertDrainable({ node, to }: DrainSpec, nodes: readonly NodeSummary[]): void {

@@ -4,7 +4,7 @@ import type { DrillFailure, DrillSummary } from '../drill/report.ts';
 import { type DrillSite, drillSiteUrl, selectDrillSites } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { CoveyError, nodeNotFoundError } from '../lib/errors.ts';
 
 /** Requests per second. */
 export const DEFAULT_DRILL_RATE = 50;
@@ -97,10 +97,7 @@ function chooseTarget({ name, master, slave }: AppSummary, liveNodes: readonly N
 
 function validateTarget(to: string, { name, master }: AppSummary, nodes: readonly NodeSummary[]): string {
   const member = nodes.find((each) => each.name === to);
-  if (!member)
-    throw new CoveyError('not-found', `There is no node ${to}.`, {
-      hint: 'Run `covey node list` to list the nodes.',
-    });
+  if (!member) throw nodeNotFoundError(to);
   if (member.state !== 'alive') {
     throw new CoveyError('refused', `${to} is not alive: its state in Consul is "${member.state}".`, {
       hint: 'Specify another node with `--to`, or omit `--to`.',

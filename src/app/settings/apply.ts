@@ -3,11 +3,14 @@ import { escapeText, mapModelStrings, unescapeText } from '../definition/model-t
 import { ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
-import { projectModelSchema } from './model.ts';
+import { type ProjectModel, projectModelSchema } from './model.ts';
 import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
-import { withForwardedPorts } from './routes/forwarded-ports.ts';
+import { ensureResolvableName } from './routes/container-names.ts';
+import { joinClusterNetwork, replaceBridgeMode } from './routes/networks.ts';
+import { generateHaproxy, routePorts } from './routes/ports.ts';
 import { withRoutes } from './routes/routes.ts';
+import { hostPortOf, isTcpPort } from './routes/web-ports.ts';
 import { type AppSummary, appSummarySchema, SUMMARY_KEY } from './summary.ts';
 
 /** The top-level keys that `applySettings` adds. It overwrites those of the compose file. */
@@ -53,4 +56,31 @@ function mergeSummaries(summaries: readonly Partial<AppSummary>[]): AppSummary {
     .keyof()
     .options.map((key) => [key, [...new Set(summaries.flatMap((summary): unknown[] => summary[key] ?? []))]]);
   return appSummarySchema.parse(Object.fromEntries(lists));
+}
+
+/**
+ * Returns the model of a release from before an adoption, in which HAProxy keeps the ports that it
+ * has taken over. It frees them only after the commit, so Docker could not start the containers.
+ */
+function withForwardedPorts(source: ProjectModel, context: SettingsContext): ProjectModel {
+  const { project, settings } = context;
+  const { forwarded_ports: numbers = [] } = settings;
+  const model = structuredClone(source);
+  replaceBridgeMode(model, project);
+  const options = { sites: [], hasDomain: false, unpublished: [], isTenant: false };
+  const ports = routePorts(structuredClone(model), options).proxied.filter(({ published }) =>
+    numbers.includes(published),
+  );
+  if (ports.length === 0) return source;
+  const routes = [...Map.groupBy(ports, ({ service }) => service)].map(([name, own]) => {
+    const service = model.services[name] ?? {};
+    service.ports = service.ports?.filter(
+      (port) => !isTcpPort(port) || !own.some(({ published }) => published === hostPortOf(port)),
+    );
+    // The adoption has already rejected a name that cannot be made resolvable.
+    ensureResolvableName(name, service, context);
+    joinClusterNetwork(model, service);
+    return [name, { HAPROXY: generateHaproxy(project, own) }];
+  });
+  return { ...model, [ROUTES_KEY]: Object.fromEntries(routes) };
 }

@@ -1,4 +1,5 @@
 import { canonicalHost, isLocalOrMetadataHost } from '../../render/hosts.ts';
+import { hasProjectPrefix } from '../claims.ts';
 import {
   formatSettingValue,
   type PolicyFault,
@@ -31,9 +32,6 @@ const withoutReplicaNumber = (name: string): string =>
 /** A container ID, which Caddy may also use as an upstream. */
 const CONTAINER_ID = /^[0-9a-f]{12}$|^[0-9a-f]{64}$/;
 
-const hasProjectPrefix = (name: string, project: string) =>
-  name.startsWith(`${project}-`) || name.startsWith(`${project}_`);
-
 /**
  * Checks a name under which other containers can reach the service, on any network. Caddy is on the
  * networks of all apps, so it could send the service requests that are meant for another app.
@@ -51,10 +49,10 @@ export function tenantHostNameFault(
     (other) => withoutReplicaNumber(other.toLowerCase()) === withoutReplicaNumber(name),
   );
   // The name of an app with settings is any word, so other names may start with it by chance.
-  if (hasProjectPrefix(name, project) && !isTaken && !hasSettings) return undefined;
+  if (hasProjectPrefix(project, name) && !isTaken && !hasSettings) return undefined;
   if (RESERVED_NAME.test(name)) return { what: `${written} is reserved for the cluster`, instead };
   const pattern = hasSettings && isProxied ? ANY_CONTAINER_NAME : APP_CONTAINER_NAME;
-  if (isTaken || CONTAINER_ID.test(name) || (pattern.test(name) && !hasProjectPrefix(name, project)))
+  if (isTaken || CONTAINER_ID.test(name) || (pattern.test(name) && !hasProjectPrefix(project, name)))
     return { what: `${written} could be the name of another app's container`, instead };
   if (!/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/.test(name))
     return { what: `${written} is not a valid host name`, instead };
@@ -70,7 +68,7 @@ export const aliasRule: PolicyRule = (value, path, scope) =>
 /** Requires a node-wide name to start with the project. Only those names belong to the app. */
 export const projectNameRule = (instead: string): PolicyRule =>
   stringRule((name, { project }) =>
-    hasProjectPrefix(name, project)
+    hasProjectPrefix(project, name)
       ? undefined
       : { what: `the name ${name} could collide with other apps on the node`, instead },
   );
@@ -88,7 +86,7 @@ function imageFault(written: string, { project }: Pick<PolicyScope, 'project'>):
   const isLocal = !image.includes('/') || !(/[.:A-Z]/.test(first) || first === 'localhost');
   const registry = isLocal ? 'docker.io' : canonicalHost(first.replace(/:\d*$/, ''));
   if (/^(sha256:)?[0-9a-f]+$/.test(image)) return { what: `${image} could be an image ID`, instead };
-  if (hasProjectPrefix(image, project) && !image.includes('/')) return undefined; // a built image
+  if (hasProjectPrefix(project, image) && !image.includes('/')) return undefined; // a built image
   if (registry === undefined || isLocalOrMetadataHost(registry))
     return { what: `${image} refers to a registry on the node itself`, instead };
   if (isLocal && /^covey([-_/]|$)/.test(image))

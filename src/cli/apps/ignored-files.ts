@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { runCommand } from '../../lib/command.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { ignoreCode } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
@@ -34,9 +34,9 @@ export async function ignoredComposeInputs(dir: string, signal: AbortSignal): Pr
   if (inputs.length === 0) return [];
   const args = ['--literal-pathspecs', 'ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
   const options = { cwd: dir, env: loadFullEnvironment(), signal, accept: [0, 128] };
-  const result = await runCommand('git', [...args, '--', ...inputs], options).catch((thrown) => {
-    if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-  });
+  const result = await runCommand('git', [...args, '--', ...inputs], options).catch(
+    ignoreCode('unavailable'),
+  );
   const ignored = (result?.stdout ?? '').split('\0');
   return inputs.filter((file) => ignored.includes(file)).sort();
 }

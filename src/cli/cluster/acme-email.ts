@@ -1,10 +1,11 @@
 // The ACME email of `covey cluster init`, which becomes the cluster setting `acme.email`.
-import { createInterface } from 'node:readline/promises';
+
 import { CoveyError } from '../../lib/errors.ts';
 import { connectToPeer } from '../../rpc/connection.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
+import { promptOnTerminal } from '../prompt.ts';
 
 const EMAIL = /^[\w.+'-]{1,64}@[A-Za-z0-9.-]{1,189}$/;
 const QUESTION = "Email address for the Let's Encrypt account (optional): ";
@@ -21,15 +22,10 @@ export function assertAcmeEmail(text: string): void {
 /** Returns an empty text if the user enters none, or if there is no terminal. */
 export async function promptForAcmeEmail(signal: AbortSignal): Promise<string> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return '';
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    for (;;) {
-      const answer = (await terminal.question(QUESTION, { signal })).trim();
-      if (answer === '' || EMAIL.test(answer)) return answer;
-      process.stderr.write('That is not a valid email address. Press Enter to continue without one.\n');
-    }
-  } finally {
-    terminal.close();
+  for (;;) {
+    const answer = await promptOnTerminal(QUESTION, signal);
+    if (answer === '' || EMAIL.test(answer)) return answer;
+    process.stderr.write('That is not a valid email address. Press Enter to continue without one.\n');
   }
 }
 

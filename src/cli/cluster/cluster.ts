@@ -144,7 +144,7 @@ function rejoinCommand(): Command {
     .description('make this node join the cluster again after a recovery')
     .addHelpText('after', rejoinHelp)
     .action(async (_: object, command: Command) => {
-      const { rejoinCluster } = await import('./rejoin.ts');
+      const { rejoinCluster } = await import('./recover.ts');
       await interruptible((signal) => rejoinCluster({ json: isJson(command) }, signal));
     });
 }

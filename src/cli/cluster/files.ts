@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { createGzip } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { CoveyError } from '../../lib/errors.ts';
+import { isAccessible } from '../../lib/files.ts';
 
 /** The root directory of the installed package, or of a checkout. */
 const packageRoot = fileURLToPath(new URL('../../..', import.meta.url));
@@ -19,11 +20,7 @@ export interface NodeFiles {
 
 /** Archives the package. Errors: `refused` in a checkout in which no package was built. */
 export async function archiveNodeFiles(root = packageRoot): Promise<NodeFiles> {
-  const hasPackage = await stat(join(root, 'dist/peer.js')).then(
-    () => true,
-    () => false, // a file that cannot be read cannot be sent, whatever the reason
-  );
-  if (!hasPackage) {
+  if (!(await isAccessible(join(root, 'dist/peer.js')))) {
     throw new CoveyError('refused', `Cannot install covey on a node: ${root} contains no built package.`, {
       hint: 'Build the package and install the CLI from it with `npm pack && npm install -g ./covey-*.tgz`.',
     });

@@ -1,7 +1,7 @@
 import type { Finding__Output as Finding } from '../../generated/covey/v1/Finding.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { retry } from '../../lib/retry.ts';
 import { connectToPeer } from '../../rpc/connection.ts';
 import { DEFAULT_PEER_PORT, parsePeerTarget } from '../../rpc/dial.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -71,20 +71,18 @@ export async function waitUntilNodeHealthy(
   signal: AbortSignal,
   { port = DEFAULT_PEER_PORT, timeoutMs = 180_000 }: { port?: number; timeoutMs?: number } = {},
 ): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
   const passed = new Set<string>();
   const connection = connectToPeer({ host: node.address, port }, { tls });
   try {
-    for (;;) {
-      const result = await pendingFindings();
-      if (typeof result !== 'string' && result.length === 0) return;
-      if (performance.now() > deadline) throw unhealthyError(node, port, result);
-      // Poll, because no event signals that a node is ready.
-      await sleep(POLL_INTERVAL_MS);
-      signal.throwIfAborted();
-    }
+    // Poll, because no event signals that a node is ready.
+    await retry(assertHealthy, { intervalMs: POLL_INTERVAL_MS, timeoutMs }, signal);
   } finally {
     connection.close();
+  }
+
+  async function assertHealthy(): Promise<void> {
+    const result = await pendingFindings();
+    if (typeof result === 'string' || result.length > 0) throw unhealthyError(node, port, result);
   }
 
   async function pendingFindings(): Promise<Finding[] | string> {

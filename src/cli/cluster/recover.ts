@@ -1,13 +1,18 @@
-import { createInterface } from 'node:readline/promises';
 import type { Command } from 'commander';
+import { loadCliEnvironment } from '../../config/cli-environment.ts';
+import { exclusionFile, rejoinRequestFile } from '../../config/exclusion-files.ts';
 import type { RecoverClusterReply__Output as RecoveryReply } from '../../generated/covey/v1/RecoverClusterReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { pathExists, writeIfChanged } from '../../lib/files.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { print, printJson, sanitizeText } from '../output.ts';
+import { promptOnTerminal } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
 
 /** Longer than the sum of the peer's own timeouts. */
 const RECOVERY_TIMEOUT_MS = 5 * 60_000;
+const LOST_NODES_QUESTION = 'To recover, type the names of all lost nodes: ';
 
 export interface RecoverOptions {
   plan?: boolean;
@@ -25,7 +30,7 @@ export async function recoverCluster({ plan, confirmLost }: RecoverOptions, comm
     const planned = await session.connection.call(clusterMethods.RecoverCluster, { planOnly: true }, options);
     await show(planned, planLines(planned), session);
     if (plan) return;
-    const typed = confirmLost ?? (await promptForLostNodes(session));
+    const typed = confirmLost ?? (await promptOnTerminal(LOST_NODES_QUESTION, session.signal));
     const lost = typed.split(/[\s,]+/).filter(Boolean);
     const result = await session.connection.call(clusterMethods.RecoverCluster, { lost }, options);
     await show(result, resultLines(result), session);
@@ -39,15 +44,6 @@ async function show(
 ): Promise<void> {
   if (json) printJson(reply);
   else print(await shorten(lines.map(sanitizeText).join('\n')));
-}
-
-async function promptForLostNodes({ signal }: CliSession): Promise<string> {
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    return await terminal.question('To recover, type the names of all lost nodes: ', { signal });
-  } finally {
-    terminal.close();
-  }
 }
 
 const planLines = ({ survivors, lost, responding, apps }: RecoveryReply): string[] => [
@@ -64,3 +60,24 @@ const resultLines = ({ survivors, apps, backupDirectory }: RecoveryReply): strin
   ...apps.filter(({ fix }) => fix).map(({ app, fix }) => `  ${app}: ${fix}`),
   'Replace the lost nodes with `covey node add root@NODE`. If one returns, run `covey cluster rejoin` on it.',
 ];
+
+const REJOIN_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 250;
+
+/** Requests that the peer on this machine joins the recovered cluster, and waits for it. */
+export async function rejoinCluster({ json }: { json: boolean }, signal: AbortSignal): Promise<void> {
+  const { stateDir } = loadCliEnvironment();
+  const isExcluded = () => pathExists(exclusionFile(stateDir));
+  if (!(await isExcluded()))
+    throw new CoveyError('refused', 'This machine is not a node that `covey cluster recover` has excluded.', {
+      hint: 'Run the command on the node that was lost. Its peer must be running and able to reach a survivor.',
+    });
+  await writeIfChanged(rejoinRequestFile(stateDir), '');
+  const times = { intervalMs: POLL_INTERVAL_MS, timeoutMs: REJOIN_TIMEOUT_MS };
+  if (!(await pollUntil(async () => !(await isExcluded()), times, signal)))
+    throw new CoveyError('timeout', 'This node has not rejoined the cluster yet. Its peer keeps trying.', {
+      hint: 'Run `docker logs --tail 20 covey-peer` to find the cause.',
+    });
+  if (json) printJson({ rejoined: true });
+  else print('This node is joining the recovered cluster. Run `covey status` to check it.');
+}

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { retry } from '../../lib/retry.ts';
 import { listSavedClusters } from '../clusters.ts';
 import { clusterCaDir, openClusterCa } from './cluster-ca.ts';
 import { CONSUL_STATES, type ConsulState, inspectMachine, type MachineFacts } from './facts.ts';
@@ -165,13 +165,12 @@ function leaderIn(findings: DoctorFindings): string | undefined {
  * Waits until a node's Consul is healthy again, and returns the leader's address. Only then may the
  * next node's Consul restart, because a majority has to keep running.
  */
-async function waitUntilConsulHealthy(
+function waitUntilConsulHealthy(
   machine: SshMachine,
   state: ConsulState,
   { signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number },
 ): Promise<string | undefined> {
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
+  async function check(): Promise<string | undefined> {
     // The call may fail at first, because the peer was restarted too.
     const findings = await runDoctor(machine, signal).catch((thrown: unknown) => {
       signal.throwIfAborted();
@@ -179,19 +178,16 @@ async function waitUntilConsulHealthy(
     });
     const errors = consulErrors(findings, state);
     if (errors.length === 0) return leaderIn(findings);
-    if (performance.now() > deadline) {
-      throw new CoveyError(
-        'timeout',
-        `Consul is still unhealthy after its restart:\n  ${errors.join('\n  ')}`,
-        {
-          hint: `Run \`docker logs covey-consul\` on ${machine.target} to find the cause.`,
-        },
-      );
-    }
-    // Poll, because no event signals that Consul is back.
-    await sleep(POLL_INTERVAL_MS);
-    signal.throwIfAborted();
+    throw new CoveyError(
+      'timeout',
+      `Consul is still unhealthy after its restart:\n  ${errors.join('\n  ')}`,
+      {
+        hint: `Run \`docker logs covey-consul\` on ${machine.target} to find the cause.`,
+      },
+    );
   }
+  // Poll, because no event signals that Consul is back.
+  return retry(check, { intervalMs: POLL_INTERVAL_MS, timeoutMs }, signal);
 }
 
 /**

@@ -1,8 +1,9 @@
 import { type Argument, Command, type Option } from 'commander';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { findDeployedApp, listApps } from '../names/resolve.ts';
 import { translateLine } from '../old-spellings.ts';
 import { print, sanitizeLine } from '../output.ts';
-import { withPeer } from '../session.ts';
-import { type Candidate, listNames, type NameQuery } from './names.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 // The user is waiting at the prompt, so names that arrive later are useless.
 const LOOKUP_TIMEOUT_MS = 2_000;
@@ -180,4 +181,32 @@ function valuesOf(parameter: Option | Argument): { words: readonly Candidate[]; 
   const words = (parameter.argChoices ?? []).map((value) => ({ value, description: '' }));
   const isServiceOption = 'flags' in parameter && parameter.long === '--service';
   return { words, kind: isServiceOption ? 'services' : kinds[name] };
+}
+
+interface Candidate {
+  readonly value: string;
+  readonly description: string;
+}
+
+/** Names that a peer provides. A prefix is a name followed by ":". */
+interface NameQuery {
+  readonly kind: 'nodes' | 'apps' | 'app-prefixes' | 'services' | 'service-prefixes' | 'sites';
+  /** The typed name of the app whose services or sites are requested. */
+  readonly app: string | undefined;
+}
+
+export async function listNames({ kind, app }: NameQuery, session: CliSession): Promise<Candidate[]> {
+  const suffix = kind === 'app-prefixes' || kind === 'service-prefixes' ? ':' : '';
+  if (kind === 'nodes') {
+    const { nodes } = await session.connection.call(clusterMethods.Nodes, {}, { signal: session.signal });
+    return nodes.map(({ name, state }) => ({ value: name, description: state }));
+  }
+  if (kind === 'apps' || kind === 'app-prefixes') {
+    const apps = await listApps(session);
+    return apps.map(({ name, master }) => ({ value: `${name}${suffix}`, description: `on ${master}` }));
+  }
+  if (app === undefined) return [];
+  const { services, urls } = await findDeployedApp(app, session, 'any');
+  const values = kind === 'sites' ? urls.map((url) => url.replace(/^https?:\/\//, '')) : services;
+  return [...new Set(values)].map((value) => ({ value: `${value}${suffix}`, description: '' }));
 }

@@ -1,15 +1,16 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, isIP, isIPv6, type Server, type Socket } from 'node:net';
 import { Command } from 'commander';
+import type { ForwardedContainer__Output as ForwardedContainer } from '../../generated/covey/v1/ForwardedContainer.ts';
+import type { ForwardInput } from '../../generated/covey/v1/ForwardInput.ts';
 import type { PortForwardTarget } from '../../generated/covey/v1/PortForwardTarget.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { PeerConnection } from '../../rpc/connection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { print, printAdvice, printJson, sanitizeLine, writeError } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
-import { forwardSocket } from './forward-socket.ts';
-import { type ForwardSpec, parseForwardSpec } from './forward-spec.ts';
 
 const help = `
 The port does not have to be published. Only TCP is forwarded. After a move, new
@@ -124,3 +125,74 @@ async function listen(
 
 const formatEndpoint = (address: string, port: number): string =>
   isIPv6(address) ? `[${address}]:${port}` : `${address}:${port}`;
+
+const MAX_PORT = 65_535;
+
+interface ForwardSpec {
+  /** 0 selects a free port. */
+  localPort: number;
+  service: string;
+  port: number;
+}
+
+/**
+ * Parses `[LOCAL:]SERVICE:PORT`. The local port defaults to the container's.
+ * @throws CoveyError `invalid`
+ */
+export function parseForwardSpec(text: string): ForwardSpec {
+  const [, local, service, remote] = /^(?:(\d+):)?([A-Za-z0-9._-]+):(\d+)$/.exec(text) ?? [];
+  if (service === undefined) {
+    throw new CoveyError('invalid', `${JSON.stringify(text)} is not a valid service and port.`, {
+      hint: 'Use SERVICE:PORT, such as db:5432, or LOCAL_PORT:SERVICE:PORT. `--address` sets the local address.',
+    });
+  }
+  const port = Number(remote);
+  const localPort = Number(local ?? remote);
+  if (port >= 1 && port <= MAX_PORT && localPort <= MAX_PORT) return { localPort, service, port };
+  throw new CoveyError('invalid', `${text} contains an invalid port.`, {
+    hint: `Use ports from 1 to ${MAX_PORT}. The local port 0 selects a free port.`,
+  });
+}
+
+interface ForwardSocketOptions {
+  connection: Pick<PeerConnection, 'exchange'>;
+  target: PortForwardTarget;
+  signal: AbortSignal;
+  onConnected(container: ForwardedContainer): void;
+}
+
+/**
+ * Relays a local connection, with backpressure, until both sides have closed. The socket must allow
+ * half-open connections. A reset by the local client is not an error.
+ * @throws CoveyError the peer's error, after resetting the local connection
+ */
+export async function forwardSocket(socket: Socket, options: ForwardSocketOptions): Promise<void> {
+  const { connection, target, onConnected } = options;
+  const clientFailure = new AbortController();
+  socket.on('error', (error) => clientFailure.abort(error));
+  const signal = AbortSignal.any([options.signal, clientFailure.signal]);
+  const destroy = () => void socket.destroy();
+  signal.addEventListener('abort', destroy, { once: true });
+
+  async function* inputs(): AsyncGenerator<ForwardInput, void> {
+    yield { start: target };
+    for await (const data of socket.iterator({ destroyOnReturn: false })) yield { data };
+  }
+
+  try {
+    for await (const output of connection.exchange(clusterMethods.ForwardConnection, inputs, { signal })) {
+      const { connected, data, end } = output;
+      if (connected) onConnected(connected);
+      if (data) await new Promise((resolve) => socket.write(data, resolve));
+      if (end) socket.end();
+    }
+    socket.destroySoon();
+  } catch (thrown) {
+    if (signal.aborted) return;
+    // A normal close would make a truncated response look complete.
+    socket.resetAndDestroy();
+    throw thrown;
+  } finally {
+    signal.removeEventListener('abort', destroy);
+  }
+}

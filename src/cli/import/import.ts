@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { assertSeesLocalFiles } from '../local-files.ts';
-import { collectRepeatedOption, replicaOption, SHARE_HELP } from '../options.ts';
-import { addSettingsFlags } from '../up/flags.ts';
+import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
+import { addProtectionFlags, addSettingsFlags } from '../up/flags.ts';
 import type { ImportFlags } from './flags.ts';
 
 const help = `
@@ -33,17 +33,7 @@ export function importCommand(): Command {
     )
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('-i, --identity <file>', 'use this private key for SSH');
-  return addSettingsFlags(command)
-    .option('--master <node>', 'run the app on this node (default: chosen by covey)')
-    .addOption(
-      replicaOption('--replica <node>', 'replicate the data to this node (default: chosen by covey)'),
-    )
-    .addOption(replicaOption('--no-replica', 'run the app without a replica'))
-    .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
-    .option(
-      '--no-failover',
-      'fail over only on request, so that the app also runs while its master is cut off',
-    )
+  return addProtectionFlags(addSettingsFlags(command))
     .option('-y, --yes', 'accept the default answer to each question, and skip the confirmation')
     .option('--plan', 'show what would be imported, without copying data or stopping the app')
     .addHelpText('after', help)

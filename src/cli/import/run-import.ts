@@ -1,26 +1,33 @@
+import { posix } from 'node:path';
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { assertCanConfirm } from '../operate.ts';
+import { printJson } from '../output.ts';
+import { askYesOrNo, terminalPrompt } from '../prompt.ts';
 import { withPeer } from '../session.ts';
 import { printNote } from '../up/deploy.ts';
-import { askYesOrNo, terminalPrompt } from '../up/prompt.ts';
 import { type ImportContext, importSourceOf } from './context.ts';
 import { createDataCopier } from './copy/data-copier.ts';
 import { checkCopyTools } from './copy/host-tools.ts';
+import type { HostContainer } from './discover/containers.ts';
 import { discoverProject } from './discover/discover.ts';
-import { finishRehearsal, takeOver } from './finish.ts';
 import type { ImportFlags } from './flags.ts';
-import { parseImportLocation } from './location.ts';
 import { type ImportPlan, planImport } from './plan/plan-import.ts';
 import { reviewImport } from './plan/review.ts';
 import { connectRemoteHost } from './remote.ts';
-import { reportImport } from './report.ts';
-import { settleEarlierStop } from './resume.ts';
-import { resumableError } from './transfer/cutover.ts';
-import { openOldApp } from './transfer/old-app.ts';
-import { MAX_PAUSE_SECONDS } from './transfer/pause.ts';
+import { type ImportResult, INCONSISTENT_COPY, reportImport } from './report.ts';
+import { recoveryStepsOf, settleEarlierStop } from './resume.ts';
+import { cutOver, resumableError } from './transfer/cutover.ts';
+import { type OldApp, openOldApp } from './transfer/old-app.ts';
+import { MAX_PAUSE_SECONDS, whilePaused } from './transfer/pause.ts';
 import type { Reconnect } from './transfer/start-outcome.ts';
-import { copyAfterStop, createDataRounds, createImportedApp } from './transfer/transfer.ts';
+import {
+  copyAfterStop,
+  createDataRounds,
+  createImportedApp,
+  type DataRounds,
+  startImportedApp,
+} from './transfer/transfer.ts';
 
 /** Runs `covey app import`. */
 export async function runImport(command: Command, typed: string, flags: ImportFlags): Promise<void> {
@@ -130,4 +137,91 @@ async function confirmImport(
   if (!flags.rehearse || pause || data.copies.length === 0) return { pause };
   const offer = `A copy of a running database may be corrupt. Pause the original for the last round (at most ${MAX_PAUSE_SECONDS} s)?`;
   return { pause: await askYesOrNo(prompt, offer, false) };
+}
+
+/** A directory on another machine. */
+interface ImportLocation {
+  /** The destination for `ssh`. */
+  destination: string;
+  /** Absolute, or relative to the user's home directory. */
+  directory: string;
+}
+
+const URL_FORM = /^(ssh:\/\/[^/]+?):?(\/.*)$/s;
+const SCP_FORM = /^([^@:/[\]]+@)?(?:\[([^\]]+)\]|([^@:/[\]]+)):(?!\/\/|\d+:)(.+)$/s;
+
+/**
+ * Parses `[USER@]HOST:DIRECTORY` or `ssh://[USER@]HOST[:PORT]/DIRECTORY`.
+ * @throws CoveyError `invalid`
+ */
+export function parseImportLocation(text: string): ImportLocation {
+  const [, url, urlPath] = URL_FORM.exec(text) ?? [];
+  const [, user = '', address, host, scpPath] = SCP_FORM.exec(text) ?? [];
+  const directory = urlPath?.replace(/^\/~/, '~') ?? scpPath;
+  if (directory === undefined || /\p{Cc}/u.test(text))
+    throw new CoveyError('invalid', `${JSON.stringify(text)} does not name a host and a directory.`, {
+      hint: 'Use the form `user@host:/srv/shop`, or `ssh://user@host:2222/srv/shop` for another port.',
+    });
+  return {
+    destination: url ?? `${user}${address ?? host}`,
+    directory: posix.normalize(directory.replace(/^~(\/|$)/, './')).replace(/(?<=.)\/$/, ''),
+  };
+}
+
+type ImportOutcome = Pick<ImportResult, 'downtime' | 'isConsistent' | 'killed'>;
+
+/** Starts the copy. The original keeps running, except for an optional pause. */
+async function finishRehearsal(
+  context: ImportContext,
+  { plan, rounds, pause }: { plan: ImportPlan; rounds: DataRounds; pause: boolean },
+): Promise<ImportOutcome> {
+  const { host, project } = context;
+  const hasData = plan.data.copies.length > 0;
+  const running = project.containers.flatMap(({ id, isRunning }) => (isRunning ? id : []));
+  if (pause && hasData) await whilePaused(host, running, rounds.copyFinal);
+  const isConsistent = pause || !hasData;
+  await startImportedApp(context, plan.app).catch((thrown) => {
+    const error = asCoveyError(thrown);
+    if (isConsistent || error.code !== 'failed') throw error;
+    throw new CoveyError(error.code, error.message, { cause: error, hint: INCONSISTENT_COPY });
+  });
+  return { isConsistent, killed: [] };
+}
+
+interface TakeOver {
+  plan: ImportPlan;
+  oldApp: OldApp;
+  reconnect: Reconnect;
+  copyRest(): Promise<void>;
+}
+
+/** Stops the old app, and starts the new one with all of its data. */
+async function takeOver(
+  context: ImportContext,
+  { plan, oldApp, reconnect, copyRest }: TakeOver,
+): Promise<ImportOutcome> {
+  const { host, session } = context;
+  const { signal } = session;
+  const { app } = plan;
+  const { restartCommand } = oldApp;
+  let groups: HostContainer[][] = [];
+  let killed: string[] = [];
+  const downtime = await cutOver({
+    ...recoveryStepsOf(context, { app, oldApp, reconnect }),
+    async prepareStop() {
+      groups = await oldApp.prepareStop(app, plan.services, signal);
+      if (session.json) printJson({ stopping: { app, restartCommand } });
+      printNote(
+        session,
+        `Stopping the app on ${host.name}. If this command is killed, run it again, or restart the old app with \`${restartCommand}\`.`,
+      );
+    },
+    stopOld: () => oldApp.stop(groups, signal),
+    async copyRest() {
+      await copyRest();
+      killed = await oldApp.assertStopped(groups, signal);
+    },
+    startNew: (onRefused) => startImportedApp(context, app, onRefused),
+  });
+  return { downtime, killed, isConsistent: true };
 }

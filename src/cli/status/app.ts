@@ -3,7 +3,9 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { AppReply__Output as AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { LockHolder__Output as LockHolder } from '../../generated/covey/v1/LockHolder.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
+import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import { formatSize } from '../../lib/bytes.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
@@ -11,10 +13,9 @@ import { EXIT_PROBLEMS } from '../exit.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { formatDeployTime, formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
-import { withPeer } from '../session.ts';
+import { type CliSession, withPeer } from '../session.ts';
 import { protectionsText } from '../up/site-access.ts';
 import { volumesText } from '../volumes/volumes.ts';
-import { type AppField, loadSettingsFields, sourceFields } from './app-settings.ts';
 import { appStateText, balancedNodeStateText, containerStateText } from './apps.ts';
 import { describePastOperation, describePastOutcome } from './history.ts';
 import { problemsText } from './problems.ts';
@@ -135,4 +136,58 @@ function lockText({ operation, node, by, since }: LockHolder): string {
 /** Example: `move by alice, done at 2026-03-01T09:00:00Z`. */
 function operationText(last: PastOperation): string {
   return `${describePastOperation(last)} by ${last.by || '?'}, ${describePastOutcome(last)} at ${formatUtcTime(last.ended, '?')}`;
+}
+
+/** A line of `covey app show`. It is omitted if the value is empty. */
+type AppField = readonly [title: string, value: string];
+
+/** The call needs Consul, and `covey app show` is also used while Consul is down. */
+const SETTINGS_TIMEOUT_MS = 3_000;
+
+/** If an app has a source, its repository and branch only identify it. */
+function sourceFields({ source, repo, branch }: App): AppField[] {
+  if (source) return [['source', source === 'upload' ? 'an uploaded directory' : source]];
+  return [
+    ['repository', repo],
+    ['branch', branch],
+  ];
+}
+
+/** Returns the lines for an app's settings, or none if it has no settings. */
+async function loadSettingsFields(app: App | null, { connection, signal }: CliSession): Promise<AppField[]> {
+  if (app === null || app.error !== '') return [];
+  try {
+    const limits = { signal, deadline: SETTINGS_TIMEOUT_MS };
+    return settingsFields(await connection.call(clusterMethods.Settings, { app: app.name }, limits));
+  } catch (thrown) {
+    signal.throwIfAborted();
+    // An older peer does not have the call, and none of its apps has a source.
+    return app.source ? [['settings', `unknown: ${asCoveyError(thrown).message}`]] : [];
+  }
+}
+
+function settingsFields({
+  project,
+  domains,
+  paths,
+  unpublished,
+  variables,
+  ignoredLabels,
+  startFirst,
+}: SettingsReply): AppField[] {
+  const pathsFor = (use: string) => paths.flatMap((each) => (each.use === use ? [each.path] : [])).join(' ');
+  return [
+    ['directory', project?.path ?? ''],
+    ['files', project?.files.join(' ') ?? ''],
+    ['profiles', project?.profiles.join(' ') ?? ''],
+    ['domains', domains.join(' ')],
+    ['unpublished', unpublished.join(' ')],
+    ['ignored labels', ignoredLabels.join(' ')],
+    ['start-first', startFirst.join(' ')],
+    ['data', pathsFor('data')],
+    ['caches', pathsFor('cache')],
+    ['host paths', pathsFor('host')],
+    ['in release', pathsFor('release')],
+    ['variables', [...new Set(variables.map(({ name }) => name))].join(' ')],
+  ];
 }

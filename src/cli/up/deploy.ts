@@ -5,19 +5,20 @@ import type { SettingsReply__Output as SettingsReply } from '../../generated/cov
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
+import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { failoverLines } from '../apps/failover-text.ts';
+import { FailedStartError } from '../containers/failed-start-hint.ts';
 import { discardsWrites } from '../discard-writes.ts';
 import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } from '../operate.ts';
 import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
 import { planLines } from '../progress-text.ts';
+import { askYesOrNo, terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
 import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
-import { assertPlanStartsNothing, stopsRunningApp, withSetupHint } from './no-start.ts';
-import { askYesOrNo, terminalPrompt } from './prompt.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
 import { alignedSection, summaryLines } from './summary-text.ts';
 
@@ -266,4 +267,29 @@ export function printLocalWarnings(session: CliSession, app: string, warnings: r
     const printer = createWarningPrinter(session.shownWarnings);
     for (const line of printer.list(warnings.map((warning) => ({ app, ...warning })))) print(line);
   }
+}
+
+const hasWarning = (plan: Plan, reason: 'stays-stopped' | 'app-stops'): boolean =>
+  readWarnings(plan).some((warning) => hasReason(warning, reason));
+
+const stopsRunningApp = (plan: Plan): boolean => hasWarning(plan, 'app-stops');
+
+/** @throws CoveyError `refused` if the peer has ignored `no_start`, as version 0.3.0 does */
+function assertPlanStartsNothing(plan: Plan): void {
+  const isKnown = hasWarning(plan, 'stays-stopped') || stopsRunningApp(plan);
+  if (isKnown && !plan.steps.some(({ id }) => id.startsWith('health@'))) return;
+  throw new CoveyError(
+    'refused',
+    `The peer would start ${plan.app}, because it is too old for \`--no-start\`.`,
+    {
+      hint: 'Nothing was changed. Finish the upgrade of the cluster, and run the command again.',
+    },
+  );
+}
+
+/** Mentions `--no-start` in the error of a new app whose containers have failed. */
+function withSetupHint(thrown: unknown, app: string): unknown {
+  if (!(thrown instanceof FailedStartError)) return thrown;
+  const advice = `If ${app} needs a setup step before its first start, add \`--no-start\` to this command. Then run \`covey run ${shellQuote(app)} SERVICE -- COMMAND\` for the setup, and \`covey start ${shellQuote(app)}\`.`;
+  return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: `${thrown.hint} ${advice}` });
 }

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { collectRepeatedOption } from '../options.ts';
+import { collectRepeatedOption, replicaOption } from '../options.ts';
 import { addLabelFlags } from './proxy-labels.ts';
 
 export interface PathFlags {
@@ -112,4 +112,19 @@ function collectPort(text: string, previous: number[] | undefined): number[] {
   const port = /^[1-9]\d{0,4}$/.test(text) ? Number(text) : 0;
   if (port === 0 || port > 65_535) throw new InvalidArgumentError('Specify a port from 1 to 65535.');
   return [...(previous ?? []), port];
+}
+
+/** Adds the flags that choose an app's nodes and its failover. */
+export function addProtectionFlags(command: Command): Command {
+  return command
+    .option('--master <node>', 'run the app on this node (default: chosen by covey)')
+    .addOption(
+      replicaOption('--replica <node>', 'replicate the data to this node (default: chosen by covey)'),
+    )
+    .addOption(replicaOption('--no-replica', 'run the app without a replica'))
+    .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
+    .option(
+      '--no-failover',
+      'fail over only on request, so that the app also runs while its master is cut off',
+    );
 }

@@ -11,12 +11,12 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { assertCanConfirm } from '../operate.ts';
+import { terminalPrompt } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
 import { comparableRepository } from './origin/local-origin.ts';
 import { type ProjectSelection, selectProject } from './project-directory.ts';
-import { terminalPrompt } from './prompt.ts';
 import { askForSuggestedDomains } from './questions.ts';
 import { routeAndPathChangesOf } from './request.ts';
 import {

@@ -128,7 +128,7 @@ async function localPathOf(reported: string): Promise<string> {
 async function findPidFile(directory: string, depth: number): Promise<string | undefined> {
   const entries = await readdir(directory, { withFileTypes: true }).catch((thrown) => {
     // The upload reports a directory that it cannot read.
-    if (!['ENOENT', 'ENOTDIR', 'EACCES'].some((code) => hasCode(thrown, code))) throw thrown;
+    if (!hasCode(thrown, 'ENOENT', 'ENOTDIR', 'EACCES')) throw thrown;
     return [];
   });
   if (entries.some(({ name }) => name === PID_FILE)) return join(directory, PID_FILE);

@@ -175,6 +175,6 @@ const isIgnored = (path: string): boolean =>
 /** A directory that only a container's user can read is not one that the user edits. */
 const listReadable = (directory: string) =>
   readdir(directory, { withFileTypes: true }).catch((thrown) => {
-    if (!['ENOENT', 'ENOTDIR', 'EACCES'].some((code) => hasCode(thrown, code))) throw thrown;
+    if (!hasCode(thrown, 'ENOENT', 'ENOTDIR', 'EACCES')) throw thrown;
     return [];
   });

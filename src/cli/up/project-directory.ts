@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import path from 'node:path';
 import { findComposeFile } from '../../docker/compose/release-files.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { isDirectory, pathExists } from '../../lib/files.ts';
 import type { ProjectFlags } from './flags.ts';
 
@@ -44,13 +44,7 @@ async function nearestProjectInRepository(start: string): Promise<string | undef
 }
 
 export async function hasComposeFile(dir: string): Promise<boolean> {
-  try {
-    await findComposeFile(dir);
-    return true;
-  } catch (thrown) {
-    if (asCoveyError(thrown).code !== 'invalid') throw thrown;
-    return false;
-  }
+  return (await findComposeFile(dir).catch(ignoreCode('invalid'))) !== undefined;
 }
 
 export interface ProjectSelection {

@@ -7,9 +7,9 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { matchName } from '../names/match.ts';
 import { listApps } from '../names/resolve.ts';
 import { switchOf } from '../options.ts';
+import { askYesOrNo, terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
 import { printNote } from './deploy.ts';
-import { askYesOrNo, terminalPrompt } from './prompt.ts';
 import type { UpFlags } from './up-flags.ts';
 
 /** The app that `covey up` creates or changes. */

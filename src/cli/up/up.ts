@@ -1,7 +1,7 @@
 import { Command } from 'commander';
-import { collectRepeatedOption, replicaOption, SHARE_HELP } from '../options.ts';
+import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
-import { addSettingsFlags } from './flags.ts';
+import { addProtectionFlags, addSettingsFlags } from './flags.ts';
 import type { UpFlags } from './up-flags.ts';
 
 const help = `
@@ -33,21 +33,11 @@ export function upCommand(): Command {
       '[dir]',
       'directory of the project, or URL of a git repository (default: the current directory)',
     );
-  addSettingsFlags(command)
-    .option(
-      '--branch <name>',
-      "deploy this branch or tag of the URL (default: the repository's default branch)",
-    )
-    .option('--master <node>', 'run the app on this node (default: chosen by covey)')
-    .addOption(
-      replicaOption('--replica <node>', 'replicate the data to this node (default: chosen by covey)'),
-    )
-    .addOption(replicaOption('--no-replica', 'run the app without a replica'))
-    .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
-    .option(
-      '--no-failover',
-      'fail over only on request, so that the app also runs while its master is cut off',
-    )
+  addSettingsFlags(command).option(
+    '--branch <name>',
+    "deploy this branch or tag of the URL (default: the repository's default branch)",
+  );
+  addProtectionFlags(command)
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')

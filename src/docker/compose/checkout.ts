@@ -68,7 +68,7 @@ async function readLinkTarget(file: string): Promise<string | undefined> {
     return await readlink(file);
   } catch (thrown) {
     // The path is not a link.
-    if (['EINVAL', 'ENOENT', 'ENOTDIR'].some((code) => hasCode(thrown, code))) return undefined;
+    if (hasCode(thrown, 'EINVAL', 'ENOENT', 'ENOTDIR')) return undefined;
     throw thrown;
   }
 }

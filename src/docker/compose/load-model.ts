@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { type ModelSource, missingValueWarnings } from './missing-values.ts';
 import { parseModel } from './model.ts';
@@ -41,9 +41,7 @@ const sections = z.looseObject({
  */
 export async function loadAllProfiles(source: ModelSource): Promise<unknown> {
   const loadIfValid = (profile: string) =>
-    loadComposeModel(source, { profiles: [profile] }).catch((thrown) => {
-      if (asCoveyError(thrown).code !== 'invalid') throw thrown;
-    });
+    loadComposeModel(source, { profiles: [profile] }).catch(ignoreCode('invalid'));
   const all = await loadIfValid('*');
   if (all !== undefined) return all;
   const merged = sections.parse(await loadComposeModel(source));

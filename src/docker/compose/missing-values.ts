@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import type { CommandResult } from '../../lib/command.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, ignoreCode } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -104,10 +104,8 @@ type Uninterpolated = z.output<typeof uninterpolated>;
 /** Returns undefined if there is nothing to warn about, or compose cannot print that form. */
 async function loadUninterpolated({ dir, config }: ModelSource): Promise<Uninterpolated | undefined> {
   if ((await isPinnedRelease(dir)) || !(await mentionsDroppedKeys(dir))) return undefined;
-  const printed = await config(['--format', 'json', '--no-interpolate'], []).catch((thrown) => {
-    // Some valid files load only with their variables. Warnings must not fail those.
-    if (asCoveyError(thrown).code !== 'failed') throw thrown;
-  });
+  // Some valid files load only with their variables. Warnings must not fail those.
+  const printed = await config(['--format', 'json', '--no-interpolate'], []).catch(ignoreCode('failed'));
   return printed ? uninterpolated.safeParse(parseModel(printed.stdout)).data : undefined;
 }
 
@@ -175,5 +173,5 @@ async function mentionsDroppedKeys(dir: string): Promise<boolean> {
 }
 
 function ignoreMissing(thrown: unknown): undefined {
-  if (!['ENOENT', 'ENOTDIR', 'EISDIR'].some((code) => hasCode(thrown, code))) throw thrown;
+  if (!hasCode(thrown, 'ENOENT', 'ENOTDIR', 'EISDIR')) throw thrown;
 }

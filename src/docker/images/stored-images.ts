@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
 import { constants, createReadStream } from 'node:fs';
-import { access, open, readFile, realpath, stat } from 'node:fs/promises';
+import { open, readFile, realpath, stat } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { pipeline } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import { isAccessible } from '../../lib/files.ts';
 import type { LayerFile } from './image-archive.ts';
 import type { DockerStorage, ImageApi, ImageLayers } from './images.ts';
 
@@ -21,14 +22,8 @@ const imageDirsOf = ({ root, isContainerd }: DockerStorage) =>
     ? [join(root, 'containerd/daemon', CONTAINERD_BLOBS), join('/var/lib/containerd', CONTAINERD_BLOBS)]
     : [join(root, 'image/overlay2')];
 
-/** A host may deny the peer's container access to Docker's directories, as SELinux does. */
-const isAccessible = (path: string): Promise<boolean> =>
-  access(path).then(
-    () => true,
-    () => false, // Whatever the cause, nothing in the directory can be read.
-  );
-
 export const canReadImageStore = async (storage: DockerStorage): Promise<boolean> =>
+  // A host may deny the peer's container access to Docker's directories, as SELinux does.
   (await Promise.all(imageDirsOf(storage).map(isAccessible))).includes(true);
 
 /**

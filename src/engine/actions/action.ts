@@ -3,8 +3,8 @@ import type { Hold } from '../../app/hold.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
 import type { StepResults } from '../results.ts';
 
-/** Reports the progress of a running step. `percent` is -1 if it is unknown. */
-export type ReportStepProgress = (percent: number, detail: string) => void;
+/** Reports the progress of a running step. `percent` is absent or -1 if it is unknown. */
+export type ReportStepProgress = (detail: string, percent?: number) => void;
 
 export interface ActionOptions {
   signal: AbortSignal;
@@ -72,10 +72,10 @@ export function createLineReporter(report: ReportStepProgress): (line: string) =
     refilledAt = now;
     if (allowance >= 1) {
       allowance -= 1;
-      report(-1, line.length > lineCharacters ? `${line.slice(0, lineCharacters)}…` : line);
+      report(line.length > lineCharacters ? `${line.slice(0, lineCharacters)}…` : line);
     } else if (!hasDropped) {
       hasDropped = true;
-      report(-1, 'The command prints too fast: some lines are not shown.');
+      report('The command prints too fast: some lines are not shown.');
     }
   };
 }
@@ -92,9 +92,9 @@ export function createGitProgressReporter(report: ReportStepProgress): (line: st
   return (line) => {
     const [, phase = '', number] = /^(?:remote: )?([^:]+):\s+(\d+)%/.exec(line) ?? [];
     const percent = Number(number);
-    if (number === undefined) return report(-1, line);
+    if (number === undefined) return report(line);
     if (phase === last.phase && percent < last.percent + REPORT_INTERVAL_PERCENT) return;
     last = { phase, percent };
-    report(percent, phase);
+    report(phase, percent);
   };
 }

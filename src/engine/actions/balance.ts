@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import type { BalanceState } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { ActionOptions } from './action.ts';
@@ -62,15 +63,12 @@ export const createBalanceStep = (checkRoundMs: number) => {
     const { balance: control, health } = deps;
     const state = record === '' ? undefined : { record: parseRecord(name, record), index };
     await setState(deps, name, state, signal);
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(health.timeout)]);
-    while (!(await control.isServing(name, 'http', signal))) {
-      signal.throwIfAborted();
-      if (deadline.aborted) {
-        const message = `The sites of ${name} did not respond on this node within ${health.timeout / 1000} s.`;
-        const hint = "Check the container's logs and the port in CADDYFILE.";
-        throw new CoveyError('failed', message, { hint });
-      }
-      await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    const times = { intervalMs: POLL_INTERVAL_MS, timeoutMs: health.timeout };
+    if (!(await pollUntil(() => control.isServing(name, 'http', signal), times, signal))) {
+      const message = `The sites of ${name} did not respond on this node within ${health.timeout / 1000} s.`;
+      throw new CoveyError('failed', message, {
+        hint: "Check the container's logs and the port in CADDYFILE.",
+      });
     }
     await sleepOrThrow(checkRoundMs, signal); // Wait until every HAProxy has checked, as in `takeOut`.
   };
@@ -85,7 +83,7 @@ export const createBalanceStep = (checkRoundMs: number) => {
         await putIn(deps, { ...action, record: '' }, options);
       } catch (thrown) {
         options.signal.throwIfAborted();
-        options.report(-1, asCoveyError(thrown).message); // The node rejoins as soon as the app responds.
+        options.report(asCoveyError(thrown).message); // The node rejoins as soon as the app responds.
       }
     },
   });

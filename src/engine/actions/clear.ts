@@ -88,7 +88,7 @@ export const clearStep = defineNodeStep({
     const managed = containers.filter((each) => !onlyManaged || isManagedContainer(each, deployRoot));
     const unmanaged = containers.filter((each) => !managed.includes(each));
     if (everything) {
-      report(-1, 'removing the containers');
+      report('removing the containers');
       await stopInDependencyOrder(engine, managed, { signal });
       for (const { id } of managed) await engine.removeContainer(id, { signal });
       if (unmanaged.length === 0) await engine.removeNetworks(project, { signal });
@@ -108,7 +108,7 @@ export const clearStep = defineNodeStep({
     for (const volume of foreign) present.delete(volume);
     for (const volume of unneeded) {
       if (spared.includes(volume) || (foreign.includes(volume) && !(await store.exists(volume)))) continue;
-      report(-1, `removing volume ${volume}`);
+      report(`removing volume ${volume}`);
       const isData = (await store.exists(volume)) && !provisional.includes(volume);
       // Docker cannot remove a volume that a container references, even a stopped one.
       const users = present.has(volume) ? await engine.containers({ volume, signal }) : [];
@@ -130,7 +130,7 @@ export const clearStep = defineNodeStep({
         { project, volumes, retained: spared, since: discardsSince },
         signal,
       );
-    report(-1, 'removing old release directories');
+    report('removing old release directories');
     const staying = everything || folder === '' ? [] : await engine.containers({ project, signal });
     const isInUse = (dir: string) => staying.some((each) => !each.oneOff && mountsDirectory(each, dir));
     const leftovers = await removeOldReleaseDirs(deployRoot, name, { keep: folder, past, isInUse }, signal);

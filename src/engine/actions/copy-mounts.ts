@@ -56,7 +56,7 @@ export const copyStep = defineNodeStep({
   run: async ({ store, mountAccess }: CopyDeps, { folder, volumes, isTenant }, { signal, report }) => {
     for (const volume of volumes) {
       const { name, from, image, seed, file, inContainer } = volume;
-      report(-1, name);
+      report(name);
       const fill = async (into: string) => {
         const extract = (directory: string) => (archive: AsyncIterable<Uint8Array>) =>
           extractArchive(archive, directory, name, signal);

@@ -46,7 +46,7 @@ export const createStep = defineNodeStep({
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (!scripted || code !== 'failed') throw thrown;
-      report(-1, `cannot create the containers until update.sh has run: ${message}`);
+      report(`cannot create the containers until update.sh has run: ${message}`);
       await removeCreated({ engine, store }, action, signal);
     } finally {
       mounts.revoke(volumes);

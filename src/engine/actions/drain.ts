@@ -103,7 +103,7 @@ export const createDrainStep = (network: string) =>
       } catch (thrown) {
         options.signal.throwIfAborted();
         // The held requests must be released even if the app is down.
-        options.report(-1, asCoveyError(thrown).message);
+        options.report(asCoveyError(thrown).message);
       }
     },
   });
@@ -129,7 +129,7 @@ async function closeIdleConnections(
   const closing = hostsOf(signal).then((hosts) => deps.closeIdleConnections(hosts, signal));
   // A failure only makes the stop slower.
   await Promise.race([closing, sleep(CLOSE_IDLE_WAIT_MS)]).catch((thrown: unknown) =>
-    report(-1, asCoveyError(thrown).message),
+    report(asCoveyError(thrown).message),
   );
 }
 
@@ -141,7 +141,7 @@ function flushInBackground(
 ): void {
   const stopped = AbortSignal.any([signal, finished]);
   store.flush({ signal: stopped }).catch((thrown: unknown) => {
-    if (!stopped.aborted) report(-1, asCoveyError(thrown).message);
+    if (!stopped.aborted) report(asCoveyError(thrown).message);
   });
 }
 
@@ -226,7 +226,7 @@ async function pollUntilZero(
       const count = await countInFlight(withDeadline);
       quietSince = count === 0 ? (quietSince ?? since ?? performance.now()) : undefined;
       if (wasIdle && quietSince !== undefined && polledAt - quietSince >= quiet) return;
-      if (count > 0 && count !== lastCount) report(-1, `${count} in flight`);
+      if (count > 0 && count !== lastCount) report(`${count} in flight`);
       lastCount = count;
       const remainingMs =
         quietSince === undefined || !wasIdle ? POLL_INTERVAL_MS : quietSince + quiet - performance.now();
@@ -235,8 +235,8 @@ async function pollUntilZero(
   } catch (thrown) {
     signal.throwIfAborted();
     // The wait timed out, or counting failed. The containers must be stopped in either case.
-    if (!withDeadline.aborted) report(-1, asCoveyError(thrown).message);
-    else if (lastCount > 0) report(-1, `timed out with ${lastCount} still in flight`);
+    if (!withDeadline.aborted) report(asCoveyError(thrown).message);
+    else if (lastCount > 0) report(`timed out with ${lastCount} still in flight`);
   }
 }
 

@@ -9,7 +9,7 @@ import { isPinnedRelease, unpinRelease } from '../../docker/compose/release-file
 import { writeReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { removeAbandonedRelease } from '../../docker/release-cleanup.ts';
 import type { Git } from '../../git/git.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { createReleaseDir, exists } from '../../lib/release-dirs.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { type ActionOptions, createGitProgressReporter } from './action.ts';
@@ -146,7 +146,7 @@ async function copyEarlierRelease(
     } catch (thrown) {
       options.signal.throwIfAborted();
       // The repository probably still has the commit.
-      options.report(-1, `cannot copy the release from ${from}: ${asCoveyError(thrown).message}`);
+      options.report(`cannot copy the release from ${from}: ${asCoveyError(thrown).message}`);
     }
   }
   return undefined;
@@ -193,10 +193,5 @@ async function copyFromNode(
 }
 
 async function isCheckedOutAt(git: Git, releaseDir: string, commit: string): Promise<boolean> {
-  try {
-    return (await git.commitOf(releaseDir)) === commit;
-  } catch (thrown) {
-    if (asCoveyError(thrown).code === 'not-found') return false;
-    throw thrown;
-  }
+  return (await git.commitOf(releaseDir).catch(ignoreCode('not-found'))) === commit;
 }

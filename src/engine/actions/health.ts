@@ -260,7 +260,7 @@ export async function waitUntilUp(
       const names = namesOf(waiting);
       const hasHoldEnded = target.holdEnds !== undefined && performance.now() >= target.holdEnds;
       const message = `waiting for ${names}${hasHoldEnded ? HOLD_EXPIRED_SUFFIX : ''}`;
-      if (message !== lastMessage) report(-1, message);
+      if (message !== lastMessage) report(message);
       lastMessage = message;
       await sleepOrThrow(pollIntervalAfter(performance.now() - waitStartedAt), signal);
     }

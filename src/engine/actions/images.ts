@@ -316,11 +316,11 @@ async function copyFromSource(
       return copied;
     }
     if (await pullByDigest(deps, request, first, options)) {
-      options.report(-1, joinSentences([message, 'The same image was pulled by its digest.']));
+      options.report(joinSentences([message, 'The same image was pulled by its digest.']));
       return requested;
     }
     if (giverOnly) throw thrown;
-    options.report(-1, joinSentences([message, 'The images are built or pulled again, and may differ.']));
+    options.report(joinSentences([message, 'The images are built or pulled again, and may differ.']));
     return [];
   }
 }
@@ -346,7 +346,7 @@ async function pullByDigest(
     await trackPull([reference], () => registry.pull(reference, owner, signal), signal);
   } catch (thrown) {
     signal.throwIfAborted();
-    report(-1, joinSentences([`Cannot pull ${reference}: ${asCoveyError(thrown).message}`]));
+    report(joinSentences([`Cannot pull ${reference}: ${asCoveyError(thrown).message}`]));
     return false;
   }
   await engine.tagImage(reference, retainedImageName(project, id), { signal });
@@ -379,7 +379,7 @@ async function unusableServices(
         hint: 'Choose nodes with the same architecture. If they emulate another one, set `platform` in the service.',
       });
     }
-    report(-1, `${message} It is built or pulled again, and may differ.`);
+    report(`${message} It is built or pulled again, and may differ.`);
     unusable.push(service);
   }
   return unusable;
@@ -420,7 +420,6 @@ export async function pullOrBuild(
     cgroup = await tenants.cgroup(tenant, signal);
     if (cgroup === undefined)
       report(
-        -1,
         'This node cannot limit the resources that RUN instructions use. See docs/guides/tenants.md, "Rules for tenant apps".',
       );
   }
@@ -537,7 +536,7 @@ export const pruneStep = defineNodeStep({
     const all = await engine.imageNames(retainedImageRepository(project), { signal });
     for (const name of [...all.filter((each) => !retained.has(each)), ...names, ...built]) {
       const isRemoved = await engine.untagImage(name, { signal });
-      report(-1, isRemoved ? `removed ${name}` : `${name} is in use`);
+      report(isRemoved ? `removed ${name}` : `${name} is in use`);
     }
   },
   undo: null, // No release needs the removed images.

@@ -52,7 +52,7 @@ export const importStep = defineNodeStep({
         });
         if (action.checkOnly) continue;
         await assertVolumesUnused(deps, [name], signal);
-        report(-1, name);
+        report(name);
         const copy = await store.snapshotDirectory(name, local.mountpoint, {
           label: action.label,
           copyOnWrite,

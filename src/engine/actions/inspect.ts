@@ -3,13 +3,17 @@ import { z } from 'zod';
 import { limitsSchema, type TenantLimits } from '../../access/people.ts';
 import { engineRequirements } from '../../app/definition/compose-keys.ts';
 import { describeRelease, noLongerAllowedWarning } from '../../app/definition/describe.ts';
+import { foreignUpstreams } from '../../app/definition/preview-upstreams.ts';
 import { mountedPaths } from '../../app/outside-resources.ts';
+import type { Release } from '../../app/release.ts';
+import { referencedHostPaths } from '../../app/tenant/policy.ts';
 import { resourceTotalsOf } from '../../app/tenant/resources.ts';
 import { validateTenantRelease } from '../../app/tenant/validate.ts';
 import { formatPolicyViolation, policyViolationError } from '../../app/tenant/violation.ts';
 import { assertServiceJson } from '../../consul/service-rules.ts';
-import { openCheckout } from '../../docker/compose/checkout.ts';
+import { findEscapingPaths, openCheckout } from '../../docker/compose/checkout.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
+import { readPreviewHosts } from '../../docker/compose/preview.ts';
 import {
   findFilePaths,
   readReleaseFile,
@@ -18,13 +22,15 @@ import {
 } from '../../docker/compose/release-files.ts';
 import { findScriptService } from '../../docker/compose/script-inside.ts';
 import { clearSourceCache } from '../../docker/compose/source-cache.ts';
+import { withoutDataFileMounts } from '../../docker/data-file-links.ts';
 import type { Engine } from '../../docker/engine.ts';
+import { liveEndpoints } from '../../docker/preview/endpoints.ts';
+import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../../docker/preview/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { exists } from '../../lib/release-dirs.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
-import { checkPreview } from './preview-check.ts';
 
 interface InspectDeps {
   compose: Compose;
@@ -187,4 +193,52 @@ async function readPreviousConfig(
     signal.throwIfAborted();
     return undefined; // The new release can be deployed without the comparison.
   }
+}
+
+/**
+ * Checks that a preview cannot reach live data, and returns warnings about what it runs without.
+ * Returns nothing for other releases, and for a preview that is already pinned.
+ * @param options.config the release's compose model, with the services of all profiles
+ * @param options.nodes addresses of the cluster's nodes
+ * @throws CoveyError `refused` with everything that cannot be isolated
+ */
+export async function checkPreview(options: {
+  releaseDir: string;
+  config: () => Promise<unknown>;
+  release: Pick<Release, 'caddyfile' | 'containers'>;
+  nodes: readonly string[] | undefined;
+}): Promise<Problem[]> {
+  const { releaseDir, config, release, nodes = [] } = options;
+  if ((await readPreviewHosts(releaseDir)) === undefined) return [];
+  const model = previewModelSchema.parse(await config());
+  if (model[PREVIEW_NOTES] === undefined) return [];
+  const notes = previewNotesSchema.parse(model[PREVIEW_NOTES]);
+  const links = await withoutDataFileMounts(
+    releaseDir,
+    await findEscapingPaths(releaseDir, referencedHostPaths(model)),
+  );
+  const refusals = [
+    ...notes.refusals,
+    ...links.map((path) => `.${path.slice(releaseDir.length)} is a symbolic link out of the repository`),
+    ...liveEndpoints(model, notes, nodes),
+    ...foreignUpstreams(release),
+    ...(await scriptsUsing(releaseDir, notes.liveNames)),
+  ];
+  if (refusals.length === 0) return notes.warnings;
+  throw new CoveyError('refused', `The preview could reach live data: ${refusals.join('; ')}.`, {
+    hint: 'Remove or change these settings in the branch, and address services by their service names. A variable without a value can be set for the preview alone with `covey secret set REPO NAME --branch BRANCH`.',
+  });
+}
+
+/** These scripts run on the node, where `docker exec NAME` finds the live app's container. */
+async function scriptsUsing(releaseDir: string, liveNames: readonly string[]): Promise<string[]> {
+  const found: string[] = [];
+  for (const script of ['update.sh', 'post_migrate.sh']) {
+    const text = ((await readReleaseFile(releaseDir, script)) ?? '').replaceAll('\\\n', ' ');
+    const commands = text.match(/^[^#\n]*\bdocker[ \t]+(?!compose\b).*/gm) ?? [];
+    const words = new Set(commands.flatMap((command) => command.split(/[^\w.-]+/)));
+    for (const name of liveNames.filter((each) => words.has(each)))
+      found.push(`${script} runs \`docker\` on the live app's ${name} (use \`docker compose\`)`);
+  }
+  return found;
 }

@@ -113,10 +113,7 @@ async function unchangedImages(
     .catch((thrown): string[] => {
       signal.throwIfAborted();
       // A deploy must be able to replace a damaged release.
-      report(
-        -1,
-        joinSentences([asCoveyError(thrown).message, 'All images are built again, and may differ.']),
-      );
+      report(joinSentences([asCoveyError(thrown).message, 'All images are built again, and may differ.']));
       return [];
     });
   return Object.fromEntries(Object.entries(unchanged).filter(([service]) => services.includes(service)));
@@ -140,7 +137,7 @@ async function addImage(
   const { signal } = options;
   const { name, services, builders } = group;
   const source = pull && !failure ? 'registry' : otherwise;
-  if (failure && source === 'build') options.report(-1, `Cannot pull ${name}, building it instead`);
+  if (failure && source === 'build') options.report(`Cannot pull ${name}, building it instead`);
   else if (failure) result.warnings.push(pullFailedWarning(group, failure));
   if (source === 'build') return keepUnchangedBuilds(deps, request, { group, result }, signal);
   if (source === undefined) return;

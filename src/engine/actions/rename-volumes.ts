@@ -68,14 +68,14 @@ export const renameVolumesStep = defineNodeStep({
     // Another container would keep writing to the original.
     await assertVolumesUnused(deps, [...stored, ...Object.keys(local)], signal);
     for (const volume of stored) {
-      report(-1, volume);
+      report(volume);
       const snapshot = snapshots[volume];
       if (snapshot === undefined)
         throw new CoveyError('not-found', `Volume ${volume} has disappeared during the rename.`);
       await store.restore(volume, snapshot, { to: renamedVolume(action, volume), keep: false, signal });
     }
     for (const [volume, copy] of Object.entries(local)) {
-      report(-1, volume);
+      report(volume);
       const original = await engine.localVolume(volume, { signal });
       if (original === undefined)
         throw new CoveyError('refused', `Cannot copy volume ${volume}: Docker does not store it locally.`, {

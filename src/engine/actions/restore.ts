@@ -62,7 +62,7 @@ export const restoreStep = defineNodeStep({
       const sourceVolume = assertSnapshotName(snapshot).volume;
       const restored = await store.restore(sourceVolume, snapshot, { to: volume, keep: !isSaved, signal });
       const saved = restored.kept ? `; the previous data is in safety snapshot ${restored.kept}` : '';
-      report(-1, `restored volume ${volume} from ${snapshot}${saved}`);
+      report(`restored volume ${volume} from ${snapshot}${saved}`);
     }
   },
   undo: async (deps, { project, snapshots, present, of }, _result, { signal, report }) => {
@@ -104,14 +104,14 @@ export const adoptStep = defineNodeStep({
     const kept: Record<string, string> = {};
     const provisional = await store.provisional();
     for (const [volume, snapshot] of Object.entries(snapshots)) {
-      report(-1, volume);
+      report(volume);
       // This data is unexpected, so save it in a safety snapshot, where the user will notice it.
       if ((await store.exists(volume)) && !provisional.includes(volume))
         kept[volume] = await store.snapshot(volume, { label: REMOVED_LABEL, signal });
       await store.restore(volume, snapshot, { keep: false, signal });
       // A failover leaves out the members of a set that has arrived only in part.
       const unused = sets?.isUsedBy(mandate.app) ? await store.markLaterAsDiverged(snapshot) : [];
-      for (const name of unused) report(-1, `newer data of volume ${volume} is in safety snapshot ${name}`);
+      for (const name of unused) report(`newer data of volume ${volume} is in safety snapshot ${name}`);
     }
     mounts.allow(volumes);
     return { kept };

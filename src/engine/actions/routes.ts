@@ -54,12 +54,12 @@ export const certificatesStep = defineNodeStep({
   ) => {
     try {
       const copied = await copyCertificatesFromNode(node, hosts, signal);
-      for (const { host, issuer, outcome } of copied) report(-1, `${host} (${issuer}): ${outcome}`);
-      if (copied.length === 0) report(-1, `${node} has no certificates for the app`);
+      for (const { host, issuer, outcome } of copied) report(`${host} (${issuer}): ${outcome}`);
+      if (copied.length === 0) report(`${node} has no certificates for the app`);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed' && code !== 'refused') throw thrown;
-      report(-1, `cannot copy the certificates: ${message}`);
+      report(`cannot copy the certificates: ${message}`);
     }
   },
   // Caddy ignores certificates without a site, and a copy never replaces one that expires later.

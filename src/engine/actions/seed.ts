@@ -22,7 +22,7 @@ export const seedStep = defineNodeStep({
     { signal, report },
   ) => {
     for (const volume of volumes) {
-      report(-1, volume.name);
+      report(volume.name);
       const request = {
         releaseDir: folder,
         seed: volume.seed,

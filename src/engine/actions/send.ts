@@ -71,7 +71,7 @@ export const sendStep = defineNodeStep({
     const live = volumes.filter((volume) => sourceSnapshots[volume] === undefined);
     do {
       const round = rounds === 1 ? '' : `round ${sent.length + 1}, `;
-      const report: ReportStepProgress = (percent, detail) => options.report(percent, `${round}${detail}`);
+      const report: ReportStepProgress = (detail, percent) => options.report(`${round}${detail}`, percent);
       const isSet = live.length > 0 && sets?.isUsedBy(app);
       const set = isSet ? await sets?.create(app, live, { signal: options.signal, report }) : undefined;
       let bytes = 0;
@@ -88,7 +88,7 @@ export const sendStep = defineNodeStep({
       // In the last round of a move, each volume's fixed latency would add to the pause.
       await runInGroups(volumes, rounds === 1 && live.length > 0 ? PARALLEL_VOLUMES : 1, send);
       sent.push(bytes);
-      report(-1, `${formatSize(bytes)} sent`);
+      report(`${formatSize(bytes)} sent`);
     } while (isWorthAnotherRound(sent, rounds));
     return { snapshots, bytes: sent.reduce((sum, bytes) => sum + bytes, 0) };
   },
@@ -144,7 +144,7 @@ async function removeSnapshots(
   for (const name of Object.values(snapshots)) {
     // The other app has moved here meanwhile, so its own retention handles the snapshot.
     if (isPinned(name)) continue;
-    report(-1, name);
+    report(name);
     await store.removeSnapshot(name, { signal });
   }
 }

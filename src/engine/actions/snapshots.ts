@@ -76,7 +76,7 @@ export const snapshotStep = defineNodeStep({
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       if (!(await store.exists(volume))) continue;
-      report(-1, volume);
+      report(volume);
       snapshots[volume] = await store.snapshot(volume, { signal, ...(label ? { label } : {}) });
     }
     return { snapshots, ...limits };
@@ -184,7 +184,7 @@ export const keepStep = defineNodeStep({
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       const name = await store.snapshot(volume, { signal });
-      report(-1, name);
+      report(name);
       snapshots[volume] = name;
     }
     return { snapshots };
@@ -208,7 +208,7 @@ export const promoteStep = defineNodeStep({
     const snapshots: Record<string, string> = {};
     for (const snapshot of action.snapshots) {
       const name = await store.promote(snapshot, { signal });
-      report(-1, name);
+      report(name);
       snapshots[assertSnapshotName(snapshot).volume] = name;
     }
     return { snapshots };
@@ -217,6 +217,6 @@ export const promoteStep = defineNodeStep({
 });
 
 function reportSet(snapshots: Record<string, string>, report: ReportStepProgress) {
-  for (const name of Object.values(snapshots)) report(-1, name);
+  for (const name of Object.values(snapshots)) report(name);
   return { snapshots };
 }

@@ -37,7 +37,7 @@ export async function startCreatedContainers(
   } catch (thrown) {
     // Compose would run a task that has failed once more.
     if (hasConditions || signal.aborted) throw thrown;
-    report(-1, asCoveyError(thrown).message);
+    report(asCoveyError(thrown).message);
     return false;
   }
 }

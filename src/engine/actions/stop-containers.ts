@@ -38,7 +38,7 @@ export async function stopGracefully(
   const slow: string[] = [];
   const stop = async (container: Container) => {
     const { id, name, service, stopGraceSeconds } = container;
-    options.report(-1, `stopping ${name}`);
+    options.report(`stopping ${name}`);
     const beganAt = performance.now();
     warnings.push(...(await runPreStopHooks(engine, container, options)));
     const signalledAt = performance.now();
@@ -67,7 +67,7 @@ export async function runPreStopHooks(
   const failure = hasPreStop && !oneOff ? await engine.runPreStop(id, { signal }) : undefined;
   if (failure === undefined) return [];
   const message = `The \`pre_stop\` hook of container ${name} failed: ${failure}`;
-  report(-1, message);
+  report(message);
   return [createWarning('hook-failed', { subject: name, message })];
 }
 

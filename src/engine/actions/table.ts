@@ -181,11 +181,11 @@ export async function withRedactedOutput(
   // A release whose variables are lost must still stop. Its start fails with the same error.
   const redact = await redactorOf(release.folder, release.project, { signal }).catch((thrown) => {
     signal.throwIfAborted();
-    report(-1, `cannot hide the values of variables in the output: ${asCoveyError(thrown).message}`);
+    report(`cannot hide the values of variables in the output: ${asCoveyError(thrown).message}`);
     return (text: string) => text;
   });
   try {
-    return await run({ ...options, report: (percent, detail) => report(percent, redact(detail)) });
+    return await run({ ...options, report: (detail, percent) => report(redact(detail), percent) });
   } catch (thrown) {
     throw withRedactedMessage(thrown, redact);
   }

@@ -11,6 +11,7 @@ import {
 } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { appModelOf } from '../../app/model.ts';
 import { externalVolumeLocation } from '../../app/outside-storage.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { siteHosts } from '../../app/shared-hosts.ts';
@@ -39,7 +40,8 @@ export function checkClaimConflicts(
   seen: NodeSurvey['others'] = [],
   context: ClaimContext = { before: undefined },
 ): Problem[] {
-  if (context.before === undefined && app.record.settings) assertNoNamesUnderProject(app, others);
+  if (context.before === undefined && appModelOf(app.record).isPlacedByCovey)
+    assertNoNamesUnderProject(app, others);
   const claims = others.flatMap((other) => tryProxyClaimsOf(other) ?? []);
   const proxyConflicts = describeProxyConflicts(proxyClaimsOf(app), claims);
   const recorded = findNameConflicts(app, others, context.before);
@@ -222,7 +224,7 @@ function describeHostOwnerConflicts(
   others: readonly NamedRecord[],
   before: AppRecord | undefined,
 ): string[] {
-  const { owner, settings } = app.record;
+  const { owner } = app.record;
   if (!owner) return [];
   const existing = before ? siteHosts({ record: before }) : [];
   const hosts = siteHosts(app).filter((host) => !existing.includes(host));
@@ -232,7 +234,7 @@ function describeHostOwnerConflicts(
       const theirs = siteHosts(other);
       // Apps without settings could always share an exact host on one node.
       const isExclusive = (host: string) =>
-        isWildcardHost(host) || Boolean(settings ?? other.record.settings);
+        isWildcardHost(host) || [app, other].some(({ record }) => appModelOf(record).isPlacedByCovey);
       return hosts.flatMap((host) => {
         if (theirs.includes(host))
           return isExclusive(host) ? [`domain ${host} belongs to ${other.name}`] : [];

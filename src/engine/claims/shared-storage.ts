@@ -1,5 +1,6 @@
 import type { ClaimContext } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
+import { userSettingsOf } from '../../app/model.ts';
 import { externalVolumeLocation, locationsOverlap, type OutsideStorage } from '../../app/outside-storage.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
@@ -35,8 +36,7 @@ export function checkSharedStorage(
         ? []
         : [{ ...claim, message: sharingText(claim, writers, serverAddresses) }];
     });
-  const { settings } = app.record;
-  const needsConsent = settings && !settings.data_only && !isRollback && sharedStorage !== 'any';
+  const needsConsent = userSettingsOf(app.record) && !isRollback && sharedStorage !== 'any';
   // An older record does not list its storage, so the app may have written there all along.
   const mayBeOld = before !== undefined && unlocatedVolumesOf(before).length > 0;
   const fresh = shared.filter(({ kind }) => !(mayBeOld && kind === 'storage'));

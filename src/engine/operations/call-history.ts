@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type PastOperation, withOperation } from '../../app/history.ts';
 import { APP_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { withoutOutput } from '../../lib/output-block.ts';
 import { updateHistory } from './log.ts';
 
@@ -25,10 +25,8 @@ export interface AppCall {
   error?: unknown;
 }
 
-interface CallHistoryDeps {
+interface CallHistoryDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   kv: Pick<Kv, 'get' | 'transaction'>;
-  node: string;
-  logger: Logger;
 }
 
 const RECORD_READ_TIMEOUT_MS = 3_000;

@@ -5,7 +5,7 @@ import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { retry } from '../../lib/retry.ts';
 import type { CoordinatorDeps, CoordinatorOptions, ReportStepProgress } from '../actions/action.ts';
 import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
@@ -100,16 +100,12 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
    * Resolves the outcome of a commit that was rejected or got no response. Retries for as long as
    * the lock may still be held.
    */
-  const isCommitted = async (): Promise<boolean> => {
-    for (;;) {
-      try {
-        return await journal.resolve();
-      } catch (thrown) {
-        if (lock.signal.aborted || asCoveyError(thrown).code === 'conflict') throw thrown;
-        await sleepOrThrow(COMMIT_RETRY_DELAY_MS, lock.signal);
-      }
-    }
-  };
+  const isCommitted = (): Promise<boolean> =>
+    retry(
+      () => journal.resolve(),
+      { intervalMs: COMMIT_RETRY_DELAY_MS, shouldRetry: ({ code }) => code !== 'conflict' },
+      lock.signal,
+    );
 
   /**
    * Returns the record's index for the nodes to acknowledge. A failure does not affect the commit.
@@ -249,6 +245,6 @@ async function skipIfUnsupported(running: Promise<unknown>, report: ReportStepPr
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'invalid') throw thrown;
-    return report(-1, message);
+    return report(message);
   }
 }

@@ -8,7 +8,7 @@ import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
 import { liveMemberNames, type RecordConflict, readApp } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import { surveyResult } from '../actions/survey.ts';
 import type { EngineContext } from '../context.ts';
@@ -152,10 +152,8 @@ async function staleJournalRemoval(
   app: string,
   { signal }: Lock,
 ): Promise<[KvOp] | []> {
-  const journal = await readJournal(kv, app, signal).catch((thrown: unknown) => {
-    if (asCoveyError(thrown).code !== 'invalid') throw thrown;
-    return undefined; // an unreadable journal is deleted too
-  });
+  // An unreadable journal is deleted too.
+  const journal = await readJournal(kv, app, signal).catch(ignoreCode('invalid'));
   return journal?.entry.anew ? [] : [{ op: 'delete', key: `${JOURNAL_PREFIX}${app}` }];
 }
 

@@ -2,7 +2,7 @@ import { lockKey } from '../../app/keys.ts';
 import type { AppOperationState, UnfinishedOperation } from '../../cluster/app-operations.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { type LockHolder, parseLockHolder } from '../../consul/lock-holder.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, ignoreCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { stepKindOf } from '../actions/table.ts';
 import {
@@ -47,10 +47,8 @@ export function createOperationTracker(
       const index = indexes.get(key);
       if (readAt.get(key) === index || running.has(key)) continue;
       const app = key.slice(lockKey('').length);
-      const journal = await readJournal(kv, app, signal).catch((thrown: unknown) => {
-        // The next holder of the lock reports an unreadable journal.
-        if (asCoveyError(thrown).code !== 'invalid') throw thrown;
-      });
+      // The next holder of the lock reports an unreadable journal.
+      const journal = await readJournal(kv, app, signal).catch(ignoreCode('invalid'));
       if (journal) journals.set(app, describeUnfinished(journal.entry));
       else journals.delete(app);
       if (index === undefined) readAt.delete(key);

@@ -45,7 +45,7 @@ export async function readStepResult(
   let result: unknown;
   for await (const event of events) {
     if (event.result !== '') result = JSON.parse(event.result);
-    else if (event.detail !== '') report(event.percent, event.detail);
+    else if (event.detail !== '') report(event.detail, event.percent);
   }
   return result;
 }

@@ -1,5 +1,6 @@
 import { hasOwnPorts, proxiesDirectly, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
 import { MAX_EXTRA_HOLD_S } from '../../app/hold.ts';
+import { appModelOf } from '../../app/model.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -36,7 +37,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     kind: 'hold',
     to,
     ...(longer > 0 && { longer }),
-    ...(old.settings && { running: { project, sites } }),
+    ...(appModelOf(old).managesTraffic && { running: { project, sites } }),
     ...(needsNextSites(cutover) && { next: JSON.stringify(next) }),
   } as const;
   steps.add(from, `hold new requests${from === to ? '' : ` on ${to}`}`, hold);
@@ -45,7 +46,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     project,
     sites,
     ...onlyRunningField(old),
-    ...(old.settings && { hasSettings: true }),
+    ...(appModelOf(old).managesTraffic && { hasSettings: true }),
     ...(old.volumes.length > 0 && { flush: true }),
     ...(!old.protection?.length && !old.trial && proxiesDirectly(old.caddyfile) && { direct: true }),
   });
@@ -76,7 +77,7 @@ export function addStartupHold(
 }
 
 const mayCallOwnSites = (record: AppRecord): boolean =>
-  Boolean(record.settings) &&
+  appModelOf(record).managesTraffic &&
   record.domains.length > 0 &&
   Object.keys(record.ct).length > 1 &&
   !record.balanced &&

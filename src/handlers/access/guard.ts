@@ -19,7 +19,8 @@ import {
   type TenantViewApp,
 } from '../../access/tenant-view.ts';
 import { findIdentity, identify, nameInAddress } from '../../app/identity.ts';
-import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import {
   type AppRecords,
   appNotFoundError,
@@ -33,7 +34,6 @@ import {
 import { STATUS_REASONS } from '../../cluster/status-reasons.ts';
 import { redactError, toTenantViewApp } from '../../cluster/tenant-view.ts';
 import type { ClusterView, ViewedApp } from '../../cluster/view.ts';
-import type { Kv } from '../../consul/kv.ts';
 import { appNameTakenError, assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
@@ -45,9 +45,7 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
   ...Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) => [...reasons, kind, 'warning']),
 ]);
 
-export interface GuardDeps {
-  kv: Kv;
-  memory: Pick<Memory, 'view' | 'members'>;
+export interface GuardDeps extends Pick<ClusterContext, 'kv' | 'memory'> {
   rules: AccessRules;
   /** The methods of the Cluster service, as its proto file declares them. */
   methods: Readonly<Record<string, { requestStream: boolean; responseStream: boolean }>>;

@@ -13,8 +13,8 @@ import { parseBinding } from '../../access/binding.ts';
 import { authenticateDelegator, type Delegator, type LoginState } from '../../access/delegation.ts';
 import { LOGIN_PREFIX, TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../../lib/state-file.ts';
 
@@ -127,15 +127,10 @@ export async function startAccess(deps: {
   }
 
   /** Restarts the watch after any error, so that later revocations still take effect. */
-  async function watchWithRetry(part: Part): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        await watch(part);
-      } catch (thrown) {
-        logger.error(`Cannot watch the ${part} in Consul, will retry: ${asCoveyError(thrown).message}`);
-        await sleep(1_000, signal);
-      }
-    }
+  function watchWithRetry(part: Part): Promise<void> {
+    const onError = ({ message }: Error) =>
+      logger.error(`Cannot watch the ${part} in Consul, will retry: ${message}`);
+    return poll(() => watch(part), { intervalMs: 1_000, reportRepeats: true, onError }, signal);
   }
 
   const done = Promise.all(PARTS.map(watchWithRetry)).then(() => undefined);

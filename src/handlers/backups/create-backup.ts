@@ -172,7 +172,7 @@ async function upload(
     emit({ step: { ...step, state, percent, detail, elapsedMs: Date.now() - startedAt } });
   emitStep('RUNNING', -1, '');
   try {
-    const report = (percent: number, detail: string) => emitStep('RUNNING', percent, detail);
+    const report = (detail: string, percent = -1) => emitStep('RUNNING', percent, detail);
     const saved = await remoteBackups(deps.peer(node)).save(contents, { signal, report });
     emitStep('DONE', 100, '');
     return saved;

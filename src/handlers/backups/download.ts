@@ -28,7 +28,7 @@ export async function downloadBackup(
     emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - startedAt } });
   emitStep('RUNNING', '');
   try {
-    const report = (_: number, detail: string) => emitStep('RUNNING', detail);
+    const report = (detail: string) => emitStep('RUNNING', detail);
     const request = {
       app: backup.app,
       id: backup.id,

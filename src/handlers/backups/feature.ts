@@ -1,11 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
+import type { ReportStepProgress } from '../../engine/actions/action.ts';
+import { streamStepEvents } from '../../engine/operations/progress.ts';
+import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import { gitSshCommand } from '../../git/call.ts';
 import { createWatched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { CertificatesFeature } from '../certificates/index.ts';
-import type { ContainersFeature } from '../containers/index.ts';
+import { type ContainersFeature, streamCopyEvents } from '../containers/index.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ImagesFeature } from '../images/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
@@ -21,10 +24,9 @@ import {
   restoreClusterHandler,
 } from './cluster-backup.ts';
 import { createClusterBackups } from './contents/cluster-data.ts';
-import { createBackupContents } from './contents/contents.ts';
+import { type BackupContents, createBackupContents } from './contents/contents.ts';
 import { backUpApp, backupHandler } from './create-backup.ts';
 import { backupsHandler } from './list-backups.ts';
-import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './node-handlers.ts';
 import { backupProblemSource } from './problems.ts';
 import { createRestic } from './restic/restic.ts';
 import { restoreHandler } from './restore.ts';
@@ -36,6 +38,7 @@ import { backupStoreHandler, setBackupStoreHandler } from './store/store-handler
 import { createUpkeep } from './store/upkeep.ts';
 import { backupSource } from './verification/backup-source.ts';
 import { verificationJobs } from './verification/verification-jobs.ts';
+import type { VerifyBackupCopy } from './verification/verification-state.ts';
 import { proveBackupHandler, verifyNewestBackup } from './verification/verify.ts';
 
 /** A tmpfs on every Linux system. Each container has its own. */
@@ -160,3 +163,23 @@ export function backupsFeature(
     problems: backupProblemSource(backupState),
   };
 }
+
+/** Handles the Peer call `SaveBackup`, which uploads a backup from this node. */
+export function saveBackupHandler(contents: BackupContents): RpcHandlers['Peer']['SaveBackup'] {
+  return ({ app, snapshots, at, pulled }, { signal }) =>
+    streamProgress((report) => contents.save({ app, snapshots, at, pulled }, { signal, report }));
+}
+
+/** Handles the Peer call `LoadBackup`, which downloads a backup to this node. */
+export function loadBackupHandler(contents: BackupContents): RpcHandlers['Peer']['LoadBackup'] {
+  return (request, { signal }) => streamProgress((report) => contents.load(request, { signal, report }));
+}
+
+/** Handles the Peer call `TryBackup`, which verifies a backup with a test restore on this node. */
+export function tryBackupHandler(verify: VerifyBackupCopy): RpcHandlers['Peer']['TryBackup'] {
+  return ({ app, id }, { signal }) => streamCopyEvents((report) => verify({ app, id }, { signal, report }));
+}
+
+/** Like `streamStepEvents`, for work that has a single phase. */
+const streamProgress = (work: (report: ReportStepProgress) => Promise<unknown>): AsyncGenerator<StepEvent> =>
+  streamStepEvents((send) => work((detail, percent = -1) => send({ percent, detail })));

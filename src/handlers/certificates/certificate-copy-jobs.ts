@@ -1,16 +1,15 @@
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { validSiteHosts } from '../../app/definition/sites.ts';
 import { areRelayed, findSharedHosts } from '../../app/shared-hosts.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { previewWildcardsOf } from '../../proxy/certificates/preview-wildcards.ts';
 import { withNextSites } from '../../proxy/cutover/next-sites.ts';
 import type { JobKind } from '../job.ts';
 import { type CERTIFICATE_COPY_TIMES_MS, createCertificateCopySchedule } from './copy-schedule.ts';
 
-export interface CertificateCopyDeps {
-  node: string;
+export interface CertificateCopyDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   fetchCertificates: CopyCertificatesFromNode;
   /** Reloads Caddy's configuration, so that it uses the copied certificates. */
   reload: () => void;
@@ -18,7 +17,6 @@ export interface CertificateCopyDeps {
   issuedAt?: (host: string) => number | undefined;
   /** Whether a master is waiting to order a host's certificate, which is copied soon afterwards. */
   isWaiting?: (master: string, host: string) => boolean;
-  logger: Logger;
   times?: typeof CERTIFICATE_COPY_TIMES_MS;
 }
 

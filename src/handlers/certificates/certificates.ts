@@ -1,3 +1,5 @@
+import { validSiteHosts } from '../../app/definition/sites.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers } from '../../consul/members.ts';
@@ -7,12 +9,13 @@ import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
+import type { OutageCertificates } from '../../proxy/outage-page.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import type { JobKind } from '../job.ts';
 import { type CertificateCopyDeps, certificateCopyJobs } from './certificate-copy-jobs.ts';
-import { createCertificateClient, createCertificateFetcher } from './fetch.ts';
+import { type CERTIFICATE_COPY_TIMES_MS, createCertificateCopySchedule } from './copy-schedule.ts';
+import { type CertificateClient, createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
-import { outageCertificateJobs } from './outage-certificates.ts';
 import { createCertificateReissuer } from './reissue.ts';
 import { type RootFingerprints, readRootFingerprints, runInternalRootSync } from './root.ts';
 import type { WildcardOrderDeps } from './wildcards/order.ts';
@@ -100,4 +103,54 @@ export function createSiteCertificates(
       );
     },
   };
+}
+
+/**
+ * Caches the certificates of other nodes' sites, so that this node can serve the maintenance page
+ * over HTTPS while one of them is down. A failed fetch retains the previous certificates.
+ */
+export function outageCertificateJobs(deps: {
+  node: string;
+  client: Pick<CertificateClient, 'certificates'>;
+  cache: OutageCertificates;
+  logger: Pick<Logger, 'info'>;
+  times?: typeof CERTIFICATE_COPY_TIMES_MS;
+}): JobKind {
+  const { node, client, cache, logger } = deps;
+  const schedule = createCertificateCopySchedule(deps.times);
+
+  async function refresh(master: string, hosts: readonly string[], signal: AbortSignal): Promise<void> {
+    const certificates = await Array.fromAsync(client.certificates(master, hosts, signal));
+    const previousCount = cache.get(master)?.length ?? 0;
+    cache.set(master, certificates);
+    if (certificates.length !== previousCount)
+      logger.info({ count: certificates.length }, `Cached the site certificates of ${master}`);
+  }
+
+  return {
+    failure: "Cannot cache another node's certificates for the maintenance page",
+    concurrency: 1,
+    jobs: (view) => {
+      const hostsByMaster = remoteHostsOf(node, view);
+      for (const master of cache.keys()) if (!hostsByMaster.has(master)) cache.delete(master);
+      return schedule(
+        [...hostsByMaster].map(([master, hosts]) => ({
+          key: JSON.stringify([master, hosts]),
+          subject: { master },
+          copy: (signal) => refresh(master, hosts, signal),
+        })),
+      );
+    },
+  };
+}
+
+/** Returns the hosts of apps by master. A slave already has its apps' certificates on disk. */
+function remoteHostsOf(node: string, view: ClusterView): Map<string, string[]> {
+  const sites = recordedAppsIn(view)
+    .filter(({ record }) => record.master !== node && record.slave !== node)
+    .flatMap(({ name, record }) =>
+      validSiteHosts(name, record).map((host) => ({ master: record.master, host })),
+    );
+  const groups = [...Map.groupBy(sites, ({ master }) => master)];
+  return new Map(groups.map(([master, own]) => [master, own.map(({ host }) => host)]));
 }

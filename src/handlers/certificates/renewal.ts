@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { CERTIFICATE_PREFIX } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { type Config, renewedCertificatePath } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Member } from '../../consul/members.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
@@ -12,12 +12,10 @@ import { type LiveTls, renewalOf, type TlsPaths } from '../../rpc/tls.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 
-export interface CertificateRenewalDeps {
-  node: string;
+export interface CertificateRenewalDeps extends Pick<ClusterContext, 'node' | 'members'> {
   paths: TlsPaths & { renewed: string };
   tls: Pick<LiveTls, 'refresh' | 'cert' | 'ca'>;
   kv: Pick<Kv, 'get' | 'cas' | 'list' | 'remove'>;
-  members: () => Promise<Member[]>;
   logger: Pick<Logger, 'info' | 'warn'>;
 }
 

@@ -1,20 +1,17 @@
 import { formatInternalRoot, type InternalRoot, parseInternalRoot } from '../../app/internal-root.ts';
 import { INTERNAL_ROOT_KEY } from '../../app/keys.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { fetchFromAnyNode, PEER_POLL_TIMES_MS } from '../../cluster/other-nodes.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Member } from '../../consul/members.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { poll } from '../../lib/retry.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { RootKeyPair } from '../../proxy/certificates/x509.ts';
 import { assertCaddyStorageMounted, type CertificateClient } from './fetch.ts';
 
-export interface InternalRootDeps {
-  node: string;
+export interface InternalRootDeps extends Pick<ClusterContext, 'node' | 'logger' | 'members'> {
   kv: Pick<Kv, 'get' | 'cas'>;
-  members: () => Promise<Member[]>;
   storage: Pick<
     CaddyStorage,
     'isAccessible' | 'root' | 'isConsistent' | 'installRoot' | 'removeFromOtherRoots'
@@ -28,7 +25,6 @@ export interface InternalRootDeps {
    * nothing left to do for now.
    */
   reissue: (root: RootKeyPair, signal: AbortSignal) => Promise<boolean>;
-  logger: Logger;
   times?: typeof PEER_POLL_TIMES_MS;
 }
 

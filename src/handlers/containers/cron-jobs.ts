@@ -6,6 +6,7 @@ import { projectOf } from '../../app/identity.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
 import { deployDirectory, parseDeployDate } from '../../app/record.ts';
 import { isAppStopped, isServiceStopped } from '../../app/stopped.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
@@ -21,7 +22,6 @@ import {
 } from '../../lib/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import type { RunScheduledUpdate } from '../images/index.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
@@ -31,13 +31,10 @@ interface StoredRuns {
   runs: Record<string, CronRun>;
 }
 
-interface CronJobDeps {
-  node: string;
+interface CronJobDeps extends Pick<ClusterContext, 'node' | 'logger' | 'deployRoot'> {
   kv: Pick<Kv, 'get' | 'cas' | 'transaction'>;
   engine: Pick<Engine, 'containers' | 'exec'>;
   compose: Pick<Compose, 'redactor'>;
-  deployRoot: string;
-  logger: Logger;
   update: RunScheduledUpdate;
 }
 

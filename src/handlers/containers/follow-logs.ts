@@ -3,8 +3,8 @@ import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX } from '../../app/keys.ts';
 import { parseMoment } from '../../app/moment.ts';
 import type { AppRecord } from '../../app/record.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { readApp } from '../../cluster/view.ts';
-import type { Kv } from '../../consul/kv.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
@@ -15,10 +15,8 @@ import { createWatched } from '../../lib/watched.ts';
 import { type ContainerSelector, matchesContainerSelector } from './app-containers.ts';
 import { createFunnel } from './merge.ts';
 
-export interface ContainerLogDeps {
-  node: string;
+export interface ContainerLogDeps extends Pick<ClusterContext, 'node' | 'kv'> {
   engine: Pick<Engine, 'containers' | 'watchContainers' | 'logLines'>;
-  kv: Pick<Kv, 'watch'>;
 }
 
 /**

@@ -3,3 +3,4 @@ export type { CopyOptions, CopyResult, CopySource, RunCopy } from './isolated-co
 export { readCopyEvents, streamCopyEvents, withCopyProgress } from './isolated-copies/copy-progress.ts';
 export { createCopyScheduler } from './isolated-copies/copy-schedule.ts';
 export { countFiles, type FileTotals, formatProbedPage, probePage } from './isolated-copies/probes.ts';
+export { parseCallRequest } from './start-message.ts';

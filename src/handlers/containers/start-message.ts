@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The kind of call, for error messages. */
-export type StreamCallName = 'exec' | 'run' | 'port forward';
+export type StreamCallName = 'exec' | 'run' | 'port forward' | 'copy';
 
 export const serviceNameSchema = z.string().regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be the name of a service');
 

@@ -1,4 +1,5 @@
-import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { ProblemTimes } from '../status/index.ts';
@@ -65,10 +66,7 @@ async function* atLeastEvery(
   }
 }
 
-export type ClusterEventDeps = {
-  /** The name of this node. */
-  node: string;
-  memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'isConsulReachable' | 'changes'>;
+export interface ClusterEventDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   /** If absent, there are no `problem.*` events. */
   problemTimes?: Pick<ProblemTimes, 'lasting'>;
   /**
@@ -76,7 +74,7 @@ export type ClusterEventDeps = {
    * change since it last ran would be reported as new. If absent, all records are compared.
    */
   hasLiveRecords?: () => boolean;
-};
+}
 
 /** Returns the current state of the cluster according to this node's cache. */
 function observeCluster(

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
-import { ifAvailable, type Memory, withFixedNodes } from '../../cluster/memory.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable, withFixedNodes } from '../../cluster/memory.ts';
 import { nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
@@ -56,10 +57,8 @@ const RENEWAL_CHANCE_MS = 10_000;
 /** Starting an app is a heavy load, but an app that waits for its database must not delay all others. */
 const MAX_CONCURRENT_FAILOVERS = 8;
 
-export interface FailoverDeps {
-  node: string;
+export interface FailoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   kv: Pick<Kv, 'get' | 'watch'>;
-  memory: Memory;
   signs: LeaseObserver;
   /** The clock that `signs` uses. */
   time: Clock;

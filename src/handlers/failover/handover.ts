@@ -1,4 +1,5 @@
-import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import { leasedAppsOf } from '../../cluster/node-lease.ts';
 import { type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import type { LeaseKeeper } from '../../lease/keeper.ts';
@@ -16,9 +17,7 @@ const LAST_STATE_TIMEOUT_MS = 20_000;
 /** If Docker responds this soon after the apps have stopped, they had overloaded it. They then stay. */
 const DOCKER_RECOVERY_MS = 4_000;
 
-export interface HandoverDeps {
-  node: string;
-  memory: Memory;
+export interface HandoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   handovers: LeaseKeeper['handovers'];
   fault(): NodeFault | undefined;
   /** Returns whether the node's peer takes over the apps that a lease releases. */

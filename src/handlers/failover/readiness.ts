@@ -1,4 +1,5 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
+import { appModelOf } from '../../app/model.ts';
 import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '../../app/protection-goal.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import { isAppStopped } from '../../app/stopped.ts';
@@ -44,7 +45,8 @@ export function failoverSituationOf(
     age: replicaAgeOf(memory, { master, slave }, volume, now),
   }));
   // Only an app with settings replicates at once after a stop, whether or not its data has changed.
-  const stoppedAt = record.settings && isAppStopped(record) ? (record.stopped?.at ?? 0) : 0;
+  const stoppedAt =
+    appModelOf(record).usesSnapshotSets && isAppStopped(record) ? (record.stopped?.at ?? 0) : 0;
   return {
     master,
     ...limits,

@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { isEarlierData } from '../../app/lifetime.ts';
 import { deployDirectory, type NamedRecord } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { pinnedImagesOf } from '../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -17,9 +18,7 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import type { CopySource } from '../containers/index.ts';
 import type { Vault } from '../secrets/index.ts';
 
-export interface ReplicaSourceDeps {
-  node: string;
-  deployRoot: string;
+export interface ReplicaSourceDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
   store: VolumeStore;
   docker: Pick<Engine, 'imageId'>;
   vault: Pick<Vault, 'find' | 'open'>;

@@ -10,12 +10,11 @@ import {
 } from '../../app/merge-requests.ts';
 import { appOfWebhookName } from '../../app/rename.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../cluster/view.ts';
-import type { Kv } from '../../consul/kv.ts';
 import { assertBranch } from '../../git/names.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createThrottledWarn } from '../../rpc/listener.ts';
 import type { Vault } from '../secrets/index.ts';
@@ -28,12 +27,10 @@ import {
 import type { FollowWatcher } from './follow-watcher.ts';
 import { type GitWebhookEvent, parseGitWebhook } from './webhook-payloads.ts';
 
-export interface GitWebhookDeps {
-  kv: Pick<Kv, 'get' | 'transaction'>;
+export interface GitWebhookDeps extends Pick<ClusterContext, 'logger' | 'kv'> {
   vault: Pick<Vault, 'derive'>;
   follows: Pick<FollowWatcher, 'get'>;
   view: () => ClusterView | undefined;
-  logger: Logger;
   signal: AbortSignal;
 }
 

@@ -6,9 +6,9 @@ import {
   parsePreviewLifetimeChange,
 } from '../../app/merge-requests.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecord, loadRecords } from '../../cluster/records.ts';
 import { type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
-import type { Kv } from '../../consul/kv.ts';
 import type { Git } from '../../git/git.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -23,16 +23,13 @@ import { changeFollow, loadFollow } from './follow.ts';
 import type { FollowWatcher } from './follow-watcher.ts';
 import { type CommitStatusReport, primarySiteUrlOf, type SendCommitStatus } from './status-sender.ts';
 
-export interface MergeRequestJobDeps {
-  node: string;
-  kv: Kv;
+export interface MergeRequestJobDeps extends Pick<ClusterContext, 'node' | 'logger' | 'kv'> {
   follows: Pick<FollowWatcher, 'get' | 'changes'>;
   git: Pick<Git, 'resolve'>;
   authenticateDelegator: AuthenticateDelegator;
   /** The handlers behind the authorization guard. */
   cluster: Pick<RpcHandlers['Cluster'], 'Deploy' | 'Follow' | 'Migrate'>;
   sendStatus: SendCommitStatus;
-  logger: Logger;
   retry?: typeof RETRY_MS;
 }
 

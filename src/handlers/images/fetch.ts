@@ -5,7 +5,7 @@ import type { ImageApi } from '../../docker/images/images.ts';
 import { listLocalLayers, UNCOMPRESSED_LAYER_TYPE } from '../../docker/images/stored-images.ts';
 import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import { formatSize } from '../../lib/bytes.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import { supportsZstd } from '../../volumes/transfer/compression.ts';
@@ -78,7 +78,7 @@ export function createImageFetcher({ engine, free, open, times }: ImageFetcherDe
           // Docker extracts layers during the transfer, so only the average rate predicts the
           // duration.
           const rate = (progress.bytes * 1000) / Math.max(1, progress.elapsedMs);
-          report(transferPercent(progress), `Images: ${describeTransferProgress({ ...progress, rate })}`);
+          report(`Images: ${describeTransferProgress({ ...progress, rate })}`, transferPercent(progress));
         });
         try {
           const images = await receive(link, requested, meter);
@@ -87,9 +87,7 @@ export function createImageFetcher({ engine, free, open, times }: ImageFetcherDe
           await completeImages(engine, images, signal);
           return { bytes: link.received() };
         } catch (thrown) {
-          const error = asCoveyError(thrown);
-          await link.fail(error);
-          throw error;
+          throw await link.fail(thrown);
         } finally {
           meter.stop();
         }

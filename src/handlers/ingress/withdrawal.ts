@@ -1,7 +1,7 @@
 import { WITHDRAWN_PREFIX } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { nodeNotFoundError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 
 /** How far one DNS zone, or the floating IP, is in sending clients away from a node. */
@@ -22,9 +22,7 @@ export function withdrawTrafficHandler(
 ): RpcHandlers['Cluster']['WithdrawTraffic'] {
   return async ({ node }, { signal }) => {
     if (!(await members()).some(({ name, state }) => name === node && state !== 'left'))
-      throw new CoveyError('not-found', `There is no node ${node}.`, {
-        hint: 'Run `covey node list` to list the nodes.',
-      });
+      throw nodeNotFoundError(node);
     await kv.put(`${WITHDRAWN_PREFIX}${node}`, 'drained', signal);
     const progress = await progressOf(node, signal);
     const messages = (state: WithdrawalProgress['state']): string[] =>

@@ -1,14 +1,20 @@
+import type { ClusterContext } from '../../cluster/context.ts';
+import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import { reportedPeers } from '../../cluster/node-support.ts';
+import { nodeRows } from '../../cluster/placement/cluster-nodes.ts';
+import { liveMemberNames, recordedAppsIn } from '../../cluster/view.ts';
+import type { Member } from '../../consul/members.ts';
+import { encodeGossipReply, parseGossipRequest } from '../../gossip/wire.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { version } from '../../lib/version.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { DoctorFeature } from '../doctor/index.ts';
 import type { Core, Feature } from '../feature.ts';
+import { clusterHealth } from '../status/index.ts';
 import type { TenantsFeature } from '../tenants/index.ts';
 import type { VolumesFeature } from '../volumes/index.ts';
 import { consulClusterDirectory, maintainJoinConfig } from './consul-bootstrap.ts';
-import { gossipHandler } from './gossip-handler.ts';
 import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './leave.ts';
-import { nodesHandler } from './list.ts';
 import { createMembership } from './membership.ts';
 import { createNodeNetwork } from './network/node-network.ts';
 import { createNodeObserver } from './node-observer.ts';
@@ -18,7 +24,6 @@ import type { NodeRecovery } from './recovery/node-recovery.ts';
 import { NODE_ACCESS_RULES } from './rules.ts';
 import { mixedVersionsSource, osUpdatesCheck } from './updates.ts';
 import { relayLeaseHandler } from './voters/lease-relay.ts';
-import { detectLostServer } from './voters/lost-server.ts';
 import { manageVoters, setConsulRoleHandler, VOTER_STABLE_AFTER_MS } from './voters/manager.ts';
 
 /**
@@ -109,5 +114,39 @@ export function nodesFeature(
         maintainJoinConfig({ consul: consul.client, config, cachedAddress, logger }, signal),
       ...placement.tasks,
     },
+  };
+}
+
+/** Handles a gossip message from another node. Errors: `invalid`. */
+export function gossipHandler({
+  handleRequest,
+}: {
+  handleRequest: NodeGossip['handleRequest'];
+}): RpcHandlers['Peer']['Gossip'] {
+  return async (request) => ({
+    ...encodeGossipReply(handleRequest(parseGossipRequest(request))),
+    timeMs: Date.now(),
+  });
+}
+
+export function nodesHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHandlers['Cluster']['Nodes'] {
+  return async () => ({
+    nodes: nodeRows({ ...clusterHealth(memory), apps: recordedAppsIn(memory.view()) }),
+    checksProxyLabels: true,
+  });
+}
+
+/**
+ * Returns a listener for the member list that calls `onLost` if this node is a Consul client and a
+ * server has failed. A client's blocking queries wait on one server. If that machine dies, they
+ * hang for up to 40 s, which would delay route updates and failovers.
+ */
+export function detectLostServer(node: string, onLost: () => void): (members: readonly Member[]) => void {
+  let previous: string[] = [];
+  return (members) => {
+    const servers = liveMemberNames(members.filter(({ server }) => server));
+    const isLost = previous.some((name) => !servers.includes(name));
+    previous = servers;
+    if (isLost && !servers.includes(node)) onLost();
   };
 }

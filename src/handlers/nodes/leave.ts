@@ -1,8 +1,7 @@
 import type { ClusterContext } from '../../cluster/context.ts';
-import { nodeNotFoundError } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';

@@ -1,12 +1,12 @@
 import { JOURNAL_PREFIX } from '../../app/keys.ts';
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
-import { loadRecords, nodeNotFoundError } from '../../cluster/records.ts';
+import { loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers, Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { readJournal, unfinishedSteps } from '../../engine/journal.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 /** Permanent changes to the cluster's membership. */

@@ -59,7 +59,7 @@ function createStepHandler(
           watch(app, context.caller.name, action, undoes);
           return work(action, earlierResult, {
             signal,
-            report: (percent, detail) => {
+            report: (detail, percent = -1) => {
               last = { percent, detail };
               resetHeartbeat();
               emitLast();

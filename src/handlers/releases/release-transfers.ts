@@ -6,7 +6,7 @@ import type { ReportStepProgress } from '../../engine/actions/action.ts';
 import type { CopyReleaseFromNode } from '../../engine/actions/fetch.ts';
 import type { ReleaseChunk__Output } from '../../generated/covey/v1/ReleaseChunk.ts';
 import { formatSize } from '../../lib/bytes.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
@@ -69,9 +69,7 @@ export function createReleaseFetcher(
   };
 
   return async (node, release, into, options) => {
-    const socket = await deps.open?.(node, options.signal).catch((thrown) => {
-      if (asCoveyError(thrown).code !== 'not-found') throw thrown;
-    });
+    const socket = await deps.open?.(node, options.signal).catch(ignoreCode('not-found'));
     if (socket) await fetchOverStream(socket, { node, release, into }, options);
     else await fetchOverGrpc(node, release, into, options);
   };
@@ -143,6 +141,6 @@ async function* withProgress(
     yield data;
     if (received - reported < REPORT_INTERVAL_BYTES) continue;
     reported = received;
-    report(-1, `${formatSize(received)} received`);
+    report(`${formatSize(received)} received`);
   }
 }

@@ -70,7 +70,7 @@ export async function isAssignedAddress(host: string): Promise<boolean> {
     await once(server, 'listening');
     return true;
   } catch (thrown) {
-    if (hasCode(thrown, 'EADDRNOTAVAIL') || hasCode(thrown, 'EAFNOSUPPORT')) return false;
+    if (hasCode(thrown, 'EADDRNOTAVAIL', 'EAFNOSUPPORT')) return false;
     throw thrown;
   } finally {
     server.close();

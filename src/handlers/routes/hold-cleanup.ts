@@ -1,15 +1,13 @@
 import { formatHold, type Hold, isHoldFinished, parseHold } from '../../app/hold.ts';
 import { HOLD_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
-import { type Kv, type KvEntry, untilKeyExists } from '../../consul/kv.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { type KvEntry, untilKeyExists } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 
-export interface HoldCleanupDeps {
-  kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove' | 'watch'>;
+export interface HoldCleanupDeps extends Pick<ClusterContext, 'logger' | 'kv'> {
   locks: Pick<Locks, 'holder'>;
-  logger: Logger;
   /** The polling interval, in milliseconds. */
   every?: number;
   /**

@@ -1,6 +1,6 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { loadRecords } from '../../cluster/records.ts';
+import { appNotFoundError, loadRecords } from '../../cluster/records.ts';
 import type { QuarantinedPart } from '../../cluster/served.ts';
 import type { RenderReply } from '../../generated/covey/v1/RenderReply.ts';
 import type { RenderRequest__Output } from '../../generated/covey/v1/RenderRequest.ts';
@@ -45,9 +45,7 @@ async function masterOf(
       hint,
     });
   }
-  throw new CoveyError('not-found', `There is no app ${app}.`, {
-    hint: 'Run `covey app list` to list the apps.',
-  });
+  throw appNotFoundError(app);
 }
 
 export function nodeRenderHandler(deps: {

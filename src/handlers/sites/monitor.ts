@@ -1,10 +1,10 @@
 import { lockKey } from '../../app/keys.ts';
-import { ifAvailable, type Memory } from '../../cluster/memory.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Locks } from '../../consul/lock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { FactPublisher } from '../../observed/node-facts.ts';
 import type { SiteProbe, SiteProbeResult } from './probe.ts';
@@ -55,12 +55,9 @@ export interface SiteMonitor {
   sites(): MonitoredSite[];
 }
 
-interface SiteMonitorDeps extends FactPublisher {
-  node: string;
-  memory: Pick<Memory, 'view' | 'nodes'>;
+interface SiteMonitorDeps extends FactPublisher, Pick<ClusterContext, 'node' | 'logger' | 'memory'> {
   locks: Pick<Locks, 'holder'>;
   probe: SiteProbe;
-  logger: Logger;
 }
 
 export function createSiteMonitor(deps: SiteMonitorDeps): SiteMonitor {

@@ -1,6 +1,6 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
-import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import type { FactPublisher } from '../../observed/node-facts.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
@@ -9,11 +9,9 @@ import { findUnchangedVolumes } from '../../volumes/unchanged.ts';
 /** BTRFS commits at this interval anyway, so the sync of a comparison adds little work. */
 const COMPARE_INTERVAL_MS = 30_000;
 
-interface IdleVolumeDeps extends FactPublisher {
-  node: string;
+interface IdleVolumeDeps extends FactPublisher, Pick<ClusterContext, 'node' | 'logger'> {
   view: () => ClusterView | undefined;
   store: VolumeStore;
-  logger: Logger;
 }
 
 /**

@@ -7,7 +7,7 @@ import { balancedRows, quorumRows } from '../../cluster/services.ts';
 import type { AffectedApp__Output as AffectedApp } from '../../generated/covey/v1/AffectedApp.ts';
 import type { NodeDemand } from '../../generated/covey/v1/NodeDemand.ts';
 import type { NodeLoss } from '../../generated/covey/v1/NodeLoss.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { nodeNotFoundError } from '../../lib/errors.ts';
 import { afterPlacement, type NodeCandidate } from '../../placement/candidates.ts';
 import { chooseSlave } from '../../placement/choose-nodes.ts';
 import type { Feature } from '../feature.ts';
@@ -32,10 +32,7 @@ export function simulateNodeLoss(
   health: ClusterHealth,
   trafficSources: readonly TrafficSource[],
 ): NodeLoss {
-  if (!health.nodes.some(({ name }) => name === node))
-    throw new CoveyError('not-found', `There is no node ${node}.`, {
-      hint: 'Run `covey node list` to list the nodes.',
-    });
+  if (!health.nodes.some(({ name }) => name === node)) throw nodeNotFoundError(node);
   const majority = votersWithout(node, health.members);
   const loss = { node, keepsMajority: majority.keepsMajority, health };
   const before = nodeCandidates({ ...health, apps }).filter(({ name }) => name !== node);

@@ -1,10 +1,20 @@
+import { isDeepStrictEqual } from 'node:util';
+import { userSettingsOf } from '../../app/model.ts';
+import {
+  changeProtectionGoal,
+  goalAfterSlaveChoice,
+  type StoredProtectionGoal,
+} from '../../app/protection-goal.ts';
+import type { AppRecord } from '../../app/record.ts';
 import { changeSettings } from '../../app/settings/change.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
 import { appNotFoundError, type ExistingRecord } from '../../cluster/records.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { assertBranch, assertCommit, assertRepo } from '../../git/names.ts';
+import { acceptWarnings, MAX_ACCEPTED_WARNINGS, WARNING_ID } from '../../lib/accepted-warnings.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
 
 /**
  * Returns the settings that an `Up` request results in, without its changes to variables, and the
@@ -44,8 +54,8 @@ function assertChangeable(
   }
   if (createOnly)
     throw new CoveyError('conflict', `The app ${app} already exists.`, { hint: 'Choose another name.' });
-  const { settings, trial } = existing.record;
-  if (!settings || settings.data_only)
+  const { trial } = existing.record;
+  if (!userSettingsOf(existing.record))
     throw new CoveyError('refused', `${app} has no settings, because \`covey up\` did not create it.`, {
       hint: `Run \`covey app adopt ${app}\` to convert it with its data, or choose another name with \`--name\`.`,
     });
@@ -57,10 +67,10 @@ function assertChangeable(
 
 function assertAdoptable(app: string, existing: ExistingRecord | undefined): void {
   if (!existing) throw appNotFoundError(app);
-  const { settings, trial, commit } = existing.record;
+  const { trial, commit } = existing.record;
   const refuse = (reason: string, hint: string) =>
     new CoveyError('refused', `Cannot adopt ${app}: ${reason}.`, { hint });
-  if (settings && !settings.data_only)
+  if (userSettingsOf(existing.record))
     throw refuse('it already has settings', 'Change them with `covey up`, `covey domain` or `covey env`.');
   if (trial) throw refuse('it is a preview', `Adopt the original app, ${trial.of}.`);
   if (commit === undefined)
@@ -68,4 +78,74 @@ function assertAdoptable(app: string, existing: ExistingRecord | undefined): voi
       'its running commit is unknown, because another program wrote its record',
       `Deploy the app once with \`${deployCommandOf(existing.record)}\`, which records the commit.`,
     );
+}
+
+/** @throws CoveyError `invalid` */
+export function assertWarningIds({ acceptedUploadWarnings: ids = [] }: Partial<UpRequest>): void {
+  if (ids.length <= MAX_ACCEPTED_WARNINGS && ids.every((id) => WARNING_ID.test(id))) return;
+  throw new CoveyError(
+    'invalid',
+    `\`accepted_upload_warnings\` must have at most ${MAX_ACCEPTED_WARNINGS} IDs of 12 hexadecimal digits.`,
+  );
+}
+
+/**
+ * Returns the warnings that are accepted once the request has succeeded. A warning that no longer
+ * applies is dropped, so that it is shown if it returns.
+ */
+export function acceptedWarningsAfter(
+  request: UpRequest,
+  planWarnings: readonly Problem[],
+  old: AppRecord | undefined,
+): AppRecord['accepted_warnings'] {
+  const upload = request.source ? request.acceptedUploadWarnings : old?.accepted_warnings?.upload;
+  return { plan: acceptWarnings(planWarnings), upload: upload ?? [] };
+}
+
+type GoalRequest = Pick<UpRequest, 'slave' | 'noSlave' | 'failover'>;
+
+/**
+ * Returns the protection goal after an `Up` request. A new app gets one. An existing app without one
+ * gets one only if the request sets `failover`. Errors: `invalid`.
+ */
+export function requestedGoal(
+  request: GoalRequest,
+  record: AppRecord | undefined,
+  isClusterTooSmall: boolean,
+): StoredProtectionGoal | undefined {
+  const { failover, noSlave } = request;
+  if (!record)
+    return changeProtectionGoal(
+      {},
+      { failover: failover || 'on', rebuild: noSlave ? 'off' : 'on' },
+      isClusterTooSmall,
+    );
+  const goal = goalAfterSlaveChoice(record, request);
+  if (!failover) return goal;
+  return changeProtectionGoal(
+    { ...record, protection_goal: goal },
+    { failover, rebuild: noSlave ? 'off' : '' },
+    isClusterTooSmall,
+  );
+}
+
+/** Whether the request explicitly changes the app's slave or its protection goal. */
+export function changesProtection(request: GoalRequest, record: AppRecord): boolean {
+  const { slave, slave_lost: isSlaveLost, protection_goal: goal } = record;
+  if (request.noSlave ? slave !== null || isSlaveLost : request.slave && request.slave !== slave) return true;
+  return !isDeepStrictEqual(requestedGoal(request, record, goal?.suspended ?? false), goal ?? undefined);
+}
+
+/**
+ * Returns the app's stop after an `Up` request, null if the request ends it, or undefined if it stays
+ * as it is. A stop from `no_start` lasts until the next request with a source. A stop from `covey stop`
+ * outlasts deploys, because they may come from a script that is unaware of it.
+ */
+export function requestedStop(
+  { noStart, source }: Pick<UpRequest, 'noStart' | 'source'>,
+  record: Pick<AppRecord, 'stopped'> | undefined,
+  by: string,
+): AppRecord['stopped'] {
+  if (noStart) return { by, at: Date.now(), until_up: true };
+  return source && record?.stopped?.until_up ? null : undefined;
 }

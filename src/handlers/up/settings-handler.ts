@@ -1,15 +1,20 @@
-import { type NamedRecord, siteUrls } from '../../app/record.ts';
+import { z } from 'zod';
+import { userSettingsOf } from '../../app/model.ts';
+import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { formatDomain } from '../../app/settings/domain.ts';
 import type { AppSource, DomainSetting } from '../../app/settings/settings.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { Source } from '../../generated/covey/v1/Source.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import type { SummaryPort } from '../../generated/covey/v1/SummaryPort.ts';
+import type { SummarySite } from '../../generated/covey/v1/SummarySite.ts';
+import { CoveyError, unlessInvalid } from '../../lib/errors.ts';
+import { argTexts, type Directive } from '../../render/caddyfile/ast.ts';
+import { parseCaddyfile } from '../../render/caddyfile/parser.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
-import { forwardedPortsOf, servedSitesOf } from './served-routes.ts';
 
 /**
  * Handles `Settings`. It reads from Consul's leader, because `covey up` decides by the reply which
@@ -54,9 +59,8 @@ export function settingsHandler(
 
 /** The inverse of `settingsOfReply`. */
 function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
-  const { settings } = record;
-  // After the rollback of `covey app adopt`, the remaining settings only locate the app's data.
-  if (!settings || settings.data_only) return { app, hasSettings: false };
+  const settings = userSettingsOf(record);
+  if (!settings) return { app, hasSettings: false };
   const { source, path, files, profiles, domains, variables } = settings;
   const isServed = ({ host, optional }: DomainSetting) =>
     !optional || record.domains.some((domain) => domain.replace(/:\d+$/, '') === host);
@@ -92,3 +96,44 @@ const sourceMessageOf = (source: AppSource): Source =>
   source.kind === 'upload'
     ? { upload: source.commit, origins: source.origins ?? [], envInBuilds: source.env_in_builds ?? false }
     : { repo: source.repo, branch: source.branch };
+
+const serviceOf = (containers: AppRecord['ct'], container: string | undefined): string | undefined =>
+  Object.keys(containers).find((service) => containers[service] === container);
+
+const argumentsOf = (directives: readonly Directive[]): string[] =>
+  directives.flatMap((each) => [...argTexts(each), ...argumentsOf(each.block ?? [])]);
+
+/** Returns each site address of an app with each of the app's containers that its block names. */
+export function servedSitesOf({ caddyfile, ct }: Pick<AppRecord, 'caddyfile' | 'ct'>): SummarySite[] {
+  // The status reports an invalid Caddyfile.
+  const sites = unlessInvalid(() => parseCaddyfile(caddyfile))?.sites ?? [];
+  return sites.flatMap(({ addresses, directives }) =>
+    [...new Set(argumentsOf(directives))].flatMap((argument) => {
+      const [, container, port = 0] = /^(?:\w+:\/\/)?([\w.-]+)(?::(\d{1,5}))?\/?$/.exec(argument) ?? [];
+      const service = serviceOf(ct, container);
+      return service ? addresses.map(({ text: url }) => ({ url, service, port: Number(port) })) : [];
+    }),
+  );
+}
+
+const listenerSchema = z.object({
+  frontend: z.object({ bind: z.array(z.string()) }),
+  backends: z.array(z.object({ ct: z.string(), port: z.coerce.string() })),
+});
+
+/** Returns the ports that HAProxy opens for an app. Entries that share a listener open none. */
+export function forwardedPortsOf({ haproxy, ct }: Pick<AppRecord, 'haproxy' | 'ct'>): SummaryPort[] {
+  const listeners = Object.values(haproxy).flatMap((entry) => listenerSchema.safeParse(entry).data ?? []);
+  return listeners.flatMap(({ frontend, backends }) => {
+    const ports = new Set(frontend.bind.flatMap((bind) => /^\S*:([\d-]+)/.exec(bind)?.[1] ?? []));
+    return [...ports].flatMap((published) =>
+      backends.map((backend) => ({
+        service: serviceOf(ct, backend.ct) ?? backend.ct,
+        published,
+        target: backend.port,
+        protocol: 'tcp',
+        reach: 'every-node',
+      })),
+    );
+  });
+}

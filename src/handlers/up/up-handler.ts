@@ -40,11 +40,15 @@ import { assertServesSites, protectionWithSites } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
 import { assertAppNameVacant, loadAppOwner, reserveAppName, resolveAppIdentity } from '../tenants/index.ts';
-import { acceptedWarningsAfter, assertWarningIds } from './accepted-warnings.ts';
-import { changesProtection, requestedGoal } from './requested-goal.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
-import { requestedRelease } from './requested-settings.ts';
-import { requestedStop } from './requested-stop.ts';
+import {
+  acceptedWarningsAfter,
+  assertWarningIds,
+  changesProtection,
+  requestedGoal,
+  requestedRelease,
+  requestedStop,
+} from './requested-settings.ts';
 
 export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'> {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;

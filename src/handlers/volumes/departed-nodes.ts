@@ -1,15 +1,12 @@
-import type { Member } from '../../consul/members.ts';
-import type { Logger } from '../../lib/logger.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { poll } from '../../lib/retry.ts';
 import { logFailedWrite } from '../../lib/state-file.ts';
 import type { ReplicationStates } from '../../volumes/replicas.ts';
 import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
 
-export interface DepartedNodeCleanupDeps {
-  members: () => Promise<Member[]>;
+export interface DepartedNodeCleanupDeps extends Pick<ClusterContext, 'logger' | 'members'> {
   pins: Pick<SnapshotPins, 'peers' | 'forget'>;
   replicas: Pick<ReplicationStates, 'peers' | 'forget'>;
-  logger: Logger;
   every?: number;
   /**
    * How long a node must be gone, in milliseconds. A node that joins again sooner can continue from

@@ -1,6 +1,8 @@
 import { statfs } from 'node:fs/promises';
+import { openContainerFreezer } from '../../docker/freezer.ts';
 import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
+import type { Check } from '../../lib/check.ts';
 import { logFailedWrite } from '../../lib/state-file.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -23,8 +25,10 @@ import { createLastStateSender, type SendLastState } from './last-state/last-sta
 import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
 import { VOLUME_ACCESS_RULES } from './rules.ts';
-import { openNodeSnapshotSets } from './sets/node-sets.ts';
+import { createFreezeTimes } from './sets/freeze-times.ts';
+import { setRecordIn } from './sets/members.ts';
 import { createReplicationGate } from './sets/replication-gate.ts';
+import { createSnapshotSets, type SnapshotSets } from './sets/snapshot-sets.ts';
 import { nodeSnapshotsHandler, snapshotsHandler } from './snapshots.ts';
 import { createSnapshotAdmission } from './transfers/admission.ts';
 import { startVolumeTransfers, type VolumeTransfers } from './transfers/volume-transfers.ts';
@@ -170,4 +174,24 @@ export async function volumesFeature({
       await driver.close();
     },
   };
+}
+
+/** Thaws the containers that a crash left frozen, and returns the snapshot sets of this node. */
+async function openNodeSnapshotSets({
+  config,
+  metrics,
+  docker: engine,
+  store,
+  watched,
+  guards,
+  cluster: { node, logger },
+}: Pick<Core, 'config' | 'metrics' | 'docker' | 'store' | 'watched' | 'guards' | 'cluster'>): Promise<
+  SnapshotSets & { freezeCheck: Check }
+> {
+  const isFenced = (id: string) => guards.lease.watchdog.hasFrozen(id);
+  const freezer = await openContainerFreezer({ engine, stateDir: config.state, isFenced, logger });
+  const view = watched.view.get;
+  const times = createFreezeTimes(metrics, (app) => setRecordIn(view(), app)?.master === node);
+  const sets = createSnapshotSets({ node, view, store, engine, freezer, onFreeze: times.record, logger });
+  return { ...sets, freezeCheck: times.check };
 }

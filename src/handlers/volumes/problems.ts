@@ -1,3 +1,4 @@
+import { appModelOf } from '../../app/model.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { currentReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
@@ -5,10 +6,10 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
-import { formatDuration } from '../../lib/durations.ts';
+import { formatDuration, HOUR_MS, MINUTE_MS } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { isCatchingUpAfterDeploy } from './sets/catching-up.ts';
-import { usesSnapshotSets } from './sets/members.ts';
+import { isReplicationSnapshot } from '../../volumes/sets.ts';
+import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
 const MIN_LATE_AGE_MS = 60_000;
@@ -23,7 +24,9 @@ export function replicationProblems(
   now: number,
 ): Problem[] {
   const deployed = new Map(records.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
-  const withSets = new Set(records.filter(({ record }) => usesSnapshotSets(record)).map(({ name }) => name));
+  const withSets = new Set(
+    records.filter(({ record }) => appModelOf(record).usesSnapshotSets).map(({ name }) => name),
+  );
   return rows.flatMap(({ app, volume, master, slave, intervalMs, lastReplicatedAt, error }) => {
     const report = currentReportOf(nodes, master);
     if (intervalMs <= 0 || report === undefined) return [];
@@ -121,4 +124,39 @@ export function subvolumeNotices(nodes: readonly NodeStatus[]): Problem[] {
       fix: 'To convert them permanently, see docs/guides/data.md, "Nested subvolumes".',
     });
   });
+}
+
+/** A record is dated before the build, so a deploy can finish this long after its date. */
+const LONGEST_DEPLOY_MS = HOUR_MS;
+
+/** How long an operation may pause replication after its snapshot, to wait for healthy containers. */
+const LONGEST_PAUSE_MS = 5 * MINUTE_MS;
+
+/** The time to send the first set after a deploy, and the first set of all. */
+const SEND_MS = { next: 15_000, first: 60_000 };
+
+/**
+ * Returns whether the sets of an app are behind only because an operation has paused their
+ * replication, or because the first set after a deploy is on its way. Times are Unix milliseconds.
+ * @param newest the name of the volume's newest snapshot on the master, or empty
+ * @param replicatedAt 0 if there is no replica
+ */
+function isCatchingUpAfterDeploy({
+  newest,
+  replicatedAt,
+  deployedAt,
+  now,
+}: {
+  newest: string;
+  replicatedAt: number;
+  deployedAt: number;
+  now: number;
+}): boolean {
+  const isRecentDeploy = now - deployedAt < LONGEST_DEPLOY_MS;
+  const snapshot = parseSnapshotName(newest);
+  if (snapshot?.at == null) return isRecentDeploy;
+  const createdAt = Math.floor(snapshot.at / 1000);
+  if (createdAt < replicatedAt) return false;
+  if (!isReplicationSnapshot(snapshot)) return now - (replicatedAt || createdAt) < LONGEST_PAUSE_MS;
+  return isRecentDeploy && now - createdAt < (replicatedAt === 0 ? SEND_MS.first : SEND_MS.next);
 }

@@ -1,14 +1,14 @@
 import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { loadRecords, nodeNotFoundError } from '../../cluster/records.ts';
+import { loadRecords } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
 import type { MasterSnapshots } from '../../engine/planner/snapshot-choice.ts';
 import type { HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import {
   bySnapshotDate,

@@ -2,6 +2,7 @@ import { CLUSTER_NETWORK, isTenantNetwork } from '../../access/people.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { siteHosts } from '../../app/shared-hosts.ts';
 import { createRecordGate } from '../../cluster/gate.ts';
+import { appNotFoundError } from '../../cluster/records.ts';
 import { createServedRoutes, listQuarantinedParts } from '../../cluster/served.ts';
 import { openSourcesCache, watchSources } from '../../cluster/sources.ts';
 import { type ClusterView, recordedAppsIn, recordOf, type ViewSources, viewOf } from '../../cluster/view.ts';
@@ -321,9 +322,7 @@ export function assertAppInView(app: string, { apps, swarm = [] }: ClusterView):
   if (apps.some(({ name }) => name === app)) return;
   if (swarm.some(({ key }) => `${SWARM_PREFIX}${key}` === app)) return;
   if (app.startsWith(SWARM_PREFIX)) throw new CoveyError('not-found', `There is no key ${app} in Consul.`);
-  throw new CoveyError('not-found', `There is no app ${app}.`, {
-    hint: 'Run `covey app list` to list the apps.',
-  });
+  throw appNotFoundError(app);
 }
 
 /** Reports all containers whenever one changes, and reports each restart of a proxy. */

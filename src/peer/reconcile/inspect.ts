@@ -5,6 +5,7 @@ import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, lockKey, replicaCopyLockKey } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { type AppRecord, assertNoVolumeLost, deployDirectory, parseRecord } from '../../app/record.ts';
+import type { ClusterContext } from '../../cluster/context.ts';
 import { appIn, type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
@@ -18,9 +19,7 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import type { ReconcilePreconditions, ReconcileSituation } from './decide.ts';
 import type { StandbyReleases } from './standby-releases.ts';
 
-export interface ReconcileInspectDeps {
-  node: string;
-  deployRoot: string;
+export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
   engine: Pick<Engine, 'containers'>;
   compose: Pick<Compose, 'config'>;
   store: Pick<VolumeStore, 'list' | 'provisional'>;

@@ -8,7 +8,7 @@ import type { RestartApp } from '../../lease/enforcer.ts';
 import type { StopApps } from '../../lease/stopping.ts';
 import { LEASE_RENEW_TIMEOUT_MS, LEASE_STOP_AFTER_MS } from '../../lease/timing.ts';
 import { type Clock, sinceBootClock, startDeadline } from '../../lib/clock.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, ignoreCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { decideReconciliation, masterOfViewedApp } from './decide.ts';
@@ -183,10 +183,5 @@ export function createUncommittedGuard(deps: {
  * same way, because it can be neither undone nor finished.
  */
 async function isOperationOver(kv: Pick<Kv, 'get'>, app: string, signal: AbortSignal): Promise<boolean> {
-  try {
-    return (await readJournal(kv, app, signal))?.entry.committed ?? true;
-  } catch (thrown) {
-    if (asCoveyError(thrown).code === 'invalid') return true;
-    throw thrown;
-  }
+  return (await readJournal(kv, app, signal).catch(ignoreCode('invalid')))?.entry.committed ?? true;
 }

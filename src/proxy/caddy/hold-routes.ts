@@ -1,4 +1,4 @@
-import type { JsonObject } from '../../lib/json.ts';
+import { isJsonObject, type JsonObject, objectsIn } from '../../lib/json.ts';
 import { HOLD_MARKER_VARIABLE, RELAY_VARIABLE, UPSTREAM_VARIABLE } from '../../render/caddy.ts';
 import { UNREACHABLE_VARIABLE } from '../../render/caddyfile/unreachable.ts';
 import {
@@ -87,8 +87,8 @@ const RELAY = { handler: 'invoke', name: 'covey-relay' };
  * the relay instead.
  */
 export function withDiversion(route: object): object {
-  if (!isObject(route) || !Array.isArray(route.handle)) return route;
-  return { ...route, handle: listOf(route.handle).map(withDiversionFirst) };
+  if (!isJsonObject(route) || !Array.isArray(route.handle)) return route;
+  return { ...route, handle: objectsIn(route.handle).map(withDiversionFirst) };
 }
 
 /**
@@ -135,8 +135,8 @@ export function namedRelayRoute(
  * diversion. Only the marker of protected requests precedes it.
  */
 function withDiversionFirst(site: JsonObject): JsonObject {
-  const inner = listOf(site.routes);
-  const handlers = inner.flatMap(({ handle }) => listOf(handle));
+  const inner = objectsIn(site.routes);
+  const handlers = inner.flatMap(({ handle }) => objectsIn(handle));
   const mark = handlers.find(isAppMarkerHandler);
   if (mark === undefined) {
     const variables = handlers.filter(({ handler }) => handler === 'vars');
@@ -145,7 +145,7 @@ function withDiversionFirst(site: JsonObject): JsonObject {
   }
   const others = inner.map((route) => ({
     ...route,
-    handle: listOf(route.handle).filter((one) => one !== mark && !isProtectedSitesHandler(one)),
+    handle: objectsIn(route.handle).filter((one) => one !== mark && !isProtectedSitesHandler(one)),
   }));
   const first = { handle: [mark, DIVERT] };
   return {
@@ -452,7 +452,3 @@ function unavailableRoutes(pages: string): JsonObject[] {
     { handle: [{ handler: 'static_response', body: MAINTENANCE_TEXT, status_code: 503 }] },
   ];
 }
-
-const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
-
-const listOf = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isObject) : []);

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isJsonObject, type JsonObject } from '../../lib/json.ts';
+import { isJsonObject, type JsonObject, objectsIn } from '../../lib/json.ts';
 import { UPSTREAM_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_PLACEHOLDER, STREAM_VARIABLES } from '../../render/caddyfile/streams.ts';
 import { extractSharedRoutes } from './shared.ts';
@@ -21,7 +21,9 @@ export function extractNamedRoutes(original: object): {
   const shared = extractSharedRoutes(original);
   const named = { ...shared.named };
   const pools: ConnectionPool[] = [];
-  const sharedRoutes = Object.keys(named).filter((name) => listOf(named[name]?.handle).some(hasClosablePool));
+  const sharedRoutes = Object.keys(named).filter((name) =>
+    objectsIn(named[name]?.handle).some(hasClosablePool),
+  );
   const visit = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(visit);
     if (!isJsonObject(value)) return value;
@@ -33,7 +35,7 @@ export function extractNamedRoutes(original: object): {
     const digest = createHash('sha256').update(JSON.stringify(original)).digest('hex');
     const name = `covey-${digest.slice(0, 12)}-${pools.length}`;
     named[name] = { handle: [handler] };
-    pools.push({ route: name, dials: listOf(handler.upstreams).map((upstream) => String(upstream.dial)) });
+    pools.push({ route: name, dials: objectsIn(handler.upstreams).map((upstream) => String(upstream.dial)) });
     return { handler: 'invoke', name };
   };
   return { route: visit(shared.route), named, pools };
@@ -44,8 +46,6 @@ function hasClosablePool({ handler, transport, rewrite, health_checks: checks }:
   const pool = handler === 'reverse_proxy' && isJsonObject(transport) ? transport.keep_alive : undefined;
   return isJsonObject(pool) && pool.enabled !== false && rewrite === undefined && checks === undefined;
 }
-
-const listOf = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isJsonObject) : []);
 
 /** The request with which the peer closes the idle connections of one proxy to one upstream. */
 export const CLOSING_REQUEST = {

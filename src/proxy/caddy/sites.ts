@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isJsonObject, type JsonObject } from '../../lib/json.ts';
+import { asObject, type JsonObject, objectsIn, stringsIn } from '../../lib/json.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import type { CaddyConfig } from './config-schema.ts';
 
@@ -66,7 +66,7 @@ export function addCaddySites(config: CaddyConfig, sites: CaddySites): CaddyConf
   }
   const tls = asObject(config.apps?.tls);
   const automation = asObject(tls.automation);
-  const policies = sites.policies.reduce(withPolicy, listOf(automation.policies));
+  const policies = sites.policies.reduce(withPolicy, objectsIn(automation.policies));
   return {
     ...config,
     apps: {
@@ -95,7 +95,7 @@ function isFreeOf(config: CaddyConfig, hosts: ReadonlySet<string>): boolean {
 function mergeServers(server: Server, added: Server): Server {
   const [https, more] = [asObject(server.automatic_https), asObject(added.automatic_https)];
   const [logs, moreLogs] = [asObject(server.logs), asObject(added.logs)];
-  const errors = [...listOf(asObject(added.errors).routes), ...listOf(asObject(server.errors).routes)];
+  const errors = [...objectsIn(asObject(added.errors).routes), ...objectsIn(asObject(server.errors).routes)];
   const both = (one: unknown, other: unknown) => [...stringsIn(one), ...stringsIn(other)];
   const skip = both(https.skip, more.skip);
   const skipHosts = both(logs.skip_hosts, moreLogs.skip_hosts);
@@ -140,7 +140,7 @@ function split(
     const { skip, ...https } = asObject(automatic_https);
     const { logger_names, skip_hosts, skip_unmapped_hosts, ...otherLogs } = asObject(logs);
     const names = pickMembers(asObject(logger_names), isSelected);
-    const failed = listOf(asObject(errors).routes).filter((route) => ours(route) === selectOurs);
+    const failed = objectsIn(asObject(errors).routes).filter((route) => ours(route) === selectOurs);
     const hasLogs = names !== undefined || Object.keys(otherLogs).length > 0;
     return {
       ...otherFields,
@@ -166,7 +166,7 @@ function split(
   const { automation, ...otherTls } = asObject(tls);
   const { policies, ...otherAutomation } = asObject(automation);
   const share = (selectOurs: boolean) =>
-    listOf(policies).flatMap((policy): JsonObject[] => {
+    objectsIn(policies).flatMap((policy): JsonObject[] => {
       if (policy.subjects === undefined) return selectOurs ? [] : [policy];
       const subjects = stringsIn(policy.subjects).filter((host) => isOurs(host) === selectOurs);
       return subjects.length === 0 ? [] : [{ ...policy, subjects }];
@@ -213,10 +213,10 @@ function comparable({ apps, ...config }: CaddyConfig, [model]: readonly Server[]
 
 function unwrapped(route: unknown): unknown[] {
   const { match, handle, terminal } = asObject(route);
-  const [site, ...more] = listOf(handle);
+  const [site, ...more] = objectsIn(handle);
   const isWrapped =
     match === undefined && terminal === true && more.length === 0 && site?.handler === 'subroute';
-  return isWrapped ? listOf(site.routes) : [route];
+  return isWrapped ? objectsIn(site.routes) : [route];
 }
 
 const serversOf = ({ apps }: CaddyConfig): Server[] => Object.values(apps?.http?.servers ?? {});
@@ -230,7 +230,7 @@ function hostsOf(route: object): readonly string[] | undefined {
 }
 
 const anyHosts = memoizeByObject((route: object): readonly string[] =>
-  listOf(asObject(route).match).flatMap(({ host }) => stringsIn(host).map((one) => one.toLowerCase())),
+  objectsIn(asObject(route).match).flatMap(({ host }) => stringsIn(host).map((one) => one.toLowerCase())),
 );
 
 const unlessEmpty = (key: string, value: JsonObject): JsonObject =>
@@ -254,8 +254,3 @@ function filteredList(key: string, value: unknown, isSelected: (text: string) =>
   const matching = stringsIn(value).filter(isSelected);
   return matching.length > 0 ? { [key]: matching } : {};
 }
-
-const asObject = (value: unknown): JsonObject => (isJsonObject(value) ? value : {});
-const listOf = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isJsonObject) : []);
-const stringsIn = (value: unknown): string[] =>
-  Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from '../../lib/json.ts';
+import { asObject, type JsonObject, objectsIn, stringsIn } from '../../lib/json.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { EXACT_HOSTS_VARIABLE, WILDCARD_CERTIFICATE_VARIABLE } from '../../render/caddy.ts';
 import { isWildcardHost, wildcardFor } from '../../render/wildcards.ts';
@@ -6,11 +6,6 @@ import type { KeyPair } from '../certificates/x509.ts';
 import type { CaddyConfig } from './config-schema.ts';
 
 type Server = NonNullable<NonNullable<CaddyConfig['apps']>['http']>['servers'][string];
-
-const asObject = (value: unknown): JsonObject => (isJsonObject(value) ? value : {});
-const objectsIn = (value: unknown): JsonObject[] => (Array.isArray(value) ? value.filter(isJsonObject) : []);
-const stringsIn = (value: unknown): string[] =>
-  Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
 
 /** Returns the hosts that a top-level route matches. */
 export const hostsOfRoute = memoizeByObject((route: object): readonly string[] =>

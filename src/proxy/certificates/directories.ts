@@ -99,7 +99,7 @@ export function createCaddyDirectories(root: string, move = rename): CaddyDirect
       try {
         return await move(join(exchange, staged), target);
       } catch (thrown) {
-        if (left === 0 || !(hasCode(thrown, 'ENOTEMPTY') || hasCode(thrown, 'EEXIST'))) throw thrown;
+        if (left === 0 || !hasCode(thrown, 'ENOTEMPTY', 'EEXIST')) throw thrown;
         const isFirst = !(await exists(join(exchange, OLD)));
         // If the old directory was already moved out, Caddy has created this one in the meantime.
         await move(target, isFirst ? join(exchange, OLD) : await mkdtemp(join(exchange, 'further-')));

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { DAY_MS, MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { readIfExists } from '../../lib/files.ts';
+import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../../lib/state-file.ts';
 import { wildcardFor } from '../../render/wildcards.ts';
@@ -11,7 +12,6 @@ import { withArrivalRoute } from '../arrival-probe.ts';
 import type { CaddyConfig } from '../caddy/config-schema.ts';
 import { type HttpsHosts, httpsHostsOf, withManagedHosts, withOrderLog } from '../caddy/orders.ts';
 import { certificateDirectoryOf } from './names.ts';
-import { findOrderError, ORDER_LOG_FILE, parseOrderLog } from './order-log.ts';
 import type { CaddyStorage } from './storage.ts';
 import type { WildcardCertificateLoader } from './wildcards.ts';
 
@@ -174,4 +174,37 @@ export async function openOrderGate(deps: {
       reload();
     },
   };
+}
+
+/** The file in the socket directory to which Caddy writes the errors of its orders. */
+const ORDER_LOG_FILE = 'certificate-orders.log';
+
+const MAX_ERROR_LENGTH = 1_000;
+
+/** `ts` is in Unix seconds. */
+const entrySchema = z.object({
+  ts: z.number(),
+  msg: z.string(),
+  identifier: z.string().optional(),
+  error: z.string(),
+});
+
+type OrderLogEntry = z.output<typeof entrySchema>;
+
+/** Skips other lines, such as one that Caddy is still writing. */
+const parseOrderLog = (text: string): OrderLogEntry[] =>
+  text.split('\n').flatMap((line) => readJson(line, entrySchema) ?? []);
+
+/**
+ * Returns the CA's error if all issuers have failed for a host since a time. Returns undefined if
+ * the order is still running. An order that a reload interrupted starts again, so it has not failed.
+ * @param since in Unix milliseconds
+ */
+function findOrderError(log: readonly OrderLogEntry[], host: string, since: number): string | undefined {
+  const recent = log.filter(({ ts, error }) => ts * 1_000 >= since && !error.includes('context canceled'));
+  const last = recent.find(({ msg, error }) => msg === 'will retry' && error.startsWith(`[${host}]`));
+  if (last === undefined) return undefined;
+  // That entry has only the error of the fallback issuer, if there is one.
+  const { error } = recent.find(({ identifier }) => identifier === host) ?? last;
+  return error.slice(0, MAX_ERROR_LENGTH);
 }

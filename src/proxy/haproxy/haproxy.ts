@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { hasCode, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { retry } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { retainedServerState } from '../../render/haproxy/state.ts';
 import type { ProxyExec } from '../exec.ts';
@@ -89,20 +90,11 @@ export function createHaproxy(options: {
    * After it has started a worker, the master executes itself again and recreates its socket. The
    * worker already responds by then, but the master drops or refuses connections without reading them.
    */
-  const requestReload = async (signal: AbortSignal): Promise<string> => {
-    const deadline = performance.now() + MASTER_RESTART_MS;
-    for (;;) {
-      try {
-        return await master('reload', signal, RELOAD_TIMEOUT_MS);
-      } catch (thrown) {
-        const { cause } = asCoveyError(thrown);
-        const isRestarting = ['ECONNRESET', 'ECONNREFUSED', 'EPIPE', 'ENOENT'].some((code) =>
-          hasCode(cause, code),
-        );
-        if (!isRestarting || performance.now() > deadline) throw thrown;
-        await sleep(20, signal);
-      }
-    }
+  const requestReload = (signal: AbortSignal): Promise<string> => {
+    const shouldRetry = ({ cause }: CoveyError) =>
+      hasCode(cause, 'ECONNRESET', 'ECONNREFUSED', 'EPIPE', 'ENOENT');
+    const options = { intervalMs: 20, timeoutMs: MASTER_RESTART_MS, shouldRetry };
+    return retry(() => master('reload', signal, RELOAD_TIMEOUT_MS), options, signal);
   };
 
   const reload = async (config: string, desiredDigest: string, signal: AbortSignal): Promise<void> => {

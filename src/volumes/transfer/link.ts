@@ -41,9 +41,9 @@ export interface TransferLink {
   close(): Promise<void>;
   /**
    * Closes the link and sends the error to the other side, unless that side has already sent one.
-   * Never rejects.
+   * Never rejects. Returns the error, for the caller to throw.
    */
-  fail(error: CoveyError): Promise<void>;
+  fail(thrown: unknown): Promise<CoveyError>;
 }
 
 /** The timeouts of a link, in milliseconds. */
@@ -206,6 +206,10 @@ export function createTransferLink(
       sendFrames(socket, source, { signal, pace, canCompress, onBytes }),
 
     close: () => finish(undefined),
-    fail: (error) => finish(hasRemoteError ? undefined : messageFrame(toTransferErrorMessage(error))),
+    fail: async (thrown) => {
+      const error = asCoveyError(thrown);
+      await finish(hasRemoteError ? undefined : messageFrame(toTransferErrorMessage(error)));
+      return error;
+    },
   };
 }

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { snapshotSubvolume } from '../btrfs.ts';
 import { createKeyedLock } from '../keyed-lock.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
@@ -81,11 +81,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
   return async (socket, caller, signal) => {
     const link = createTransferLink(socket, { other: caller.name, signal, times });
     try {
-      if (caller.role !== 'peer') {
-        throw new CoveyError('denied', `${caller.name} (${caller.role}) is not allowed to send volumes.`, {
-          hint: 'Use a certificate with the role peer.',
-        });
-      }
+      assertVolumeSender(caller);
       const hello = await link.receive('hello');
       const { app, fence, operation, volume, snapshot, background } = hello;
       if (assertSnapshotName(snapshot).volume !== volume) {
@@ -113,9 +109,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       await link.close();
       return received;
     } catch (thrown) {
-      const error = asCoveyError(thrown);
-      await link.fail(error);
-      throw error;
+      throw await link.fail(thrown);
     }
   };
 
@@ -267,4 +261,12 @@ async function receiveStream(
     stop.abort();
     await child.done.catch(() => undefined); // already thrown above, or caused by the abort
   }
+}
+
+/** @throws CoveyError `denied` unless the caller is a peer */
+export function assertVolumeSender({ name, role }: { name: string; role: string }): void {
+  if (role === 'peer') return;
+  throw new CoveyError('denied', `${name} (${role}) is not allowed to send volumes.`, {
+    hint: 'Use a certificate with the role peer.',
+  });
 }

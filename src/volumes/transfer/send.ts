@@ -186,9 +186,7 @@ async function runSession(
     await link.close();
     return { snapshot: snapshot.name, bytes: meter.bytes(), durationMs: meter.elapsedMs(), parent };
   } catch (thrown) {
-    const error = asCoveyError(thrown);
-    await link.fail(error);
-    throw error;
+    throw await link.fail(thrown);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import { providersFirst } from '../../placement/sharing.ts';
 import type { ClusterCalls } from '../calls.ts';
 import { type Evacuation, moveApp, moveObstacle } from './evacuation.ts';
@@ -16,10 +16,7 @@ export async function handOverApps(
   signal: AbortSignal,
 ): Promise<{ moved: string[]; staying: Evacuation['staying'] }> {
   const { risks, nodes } = await calls.call<StatusReply>('Status', {}, signal);
-  if (!nodes.some(({ name }) => name === node))
-    throw new CoveyError('not-found', `There is no node ${node}.`, {
-      hint: 'Run `covey node list` to list the nodes.',
-    });
+  if (!nodes.some(({ name }) => name === node)) throw nodeNotFoundError(node);
   const { apps } = await calls.call<AppsReply>('Apps', {}, signal);
   const failsOver = new Set(risks.filter(({ failover }) => failover === 'automatic').map(({ app }) => app));
   const moved: string[] = [];

@@ -96,7 +96,7 @@ exit 3
   } as const;
   const options = {
     signal: new AbortController().signal,
-    report: (_: number, line: string) => void progress.push(line),
+    report: (line: string) => void progress.push(line),
     mandate: { app: 'scripted', fence: 1, operation: 'o' },
   };
   await expect(actions.run({ ...action, args: ['-b', 'a b'] }, options)).rejects.toMatchObject({

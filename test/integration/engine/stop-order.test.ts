@@ -62,7 +62,7 @@ it('stops containers before their dependencies, and unrelated containers in para
   const app = (await engine.containers({ project, signal })).find((each) => each.service === 'app');
   expect(app).toMatchObject({ dependsOn: expect.arrayContaining(['db', 'cache']), oneOff: false });
   const stopStarts: { name: string; at: number }[] = [];
-  const report = (_: number, name: string) => void stopStarts.push({ name, at: Date.now() });
+  const report = (name: string) => void stopStarts.push({ name, at: Date.now() });
   const started = Date.now();
   await stopContainers(engine, project, { signal, report });
   const took = Date.now() - started;

@@ -20,7 +20,7 @@ export function startDrain({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
   } as unknown as StepFakes;
   const options = {
     signal: AbortSignal.timeout(60_000),
-    report: (_: number, line: string) => void lines.push(line),
+    report: (line: string) => void lines.push(line),
     mandate: { app: 'held', fence: 1, operation: 'o' },
   };
   const drained = createDrainStep('bridge')

@@ -81,7 +81,7 @@ async function runDrain(
     proxiesIdle: node.caddy.idle,
     cutover: { hold: 30_000, drain: timeoutMs },
   } as unknown as StepFakes;
-  const report = (_: number, detail: string) => void messages.push(detail);
+  const report = (detail: string) => void messages.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const startedAt = performance.now();
   if (by === 'requests')

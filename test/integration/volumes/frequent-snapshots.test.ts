@@ -2,7 +2,7 @@ import { mkdir, open, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseRecord } from '../../../src/app/record.ts';
-import { createDataSizeCache } from '../../../src/handlers/nodes/placement/data-sizes.ts';
+import { createDataSizeCache } from '../../../src/handlers/nodes/placement/placement-inputs.ts';
 import { createIdleReplicas } from '../../../src/handlers/volumes/jobs/idle-replicas.ts';
 import { interimPurgeJobs } from '../../../src/handlers/volumes/jobs/interim-purge-jobs.ts';
 import { createSnapshotChooser } from '../../../src/handlers/volumes/jobs/snapshots-to-send.ts';

@@ -8,7 +8,7 @@ import {
 import { recordSchema } from '../../../src/app/record.ts';
 import { failoverLines } from '../../../src/cli/apps/failover-text.ts';
 import { resolvePlacement } from '../../../src/engine/operations/placement.ts';
-import { requestedGoal } from '../../../src/handlers/up/requested-goal.ts';
+import { requestedGoal } from '../../../src/handlers/up/requested-settings.ts';
 
 const ON = { replica: true, failover: true };
 const takeover = { after: '20s', max_age: '2h' };

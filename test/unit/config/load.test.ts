@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type ConfigSources, loadConfig } from '../../../src/config/load.ts';
+import type { ConfigSources } from '../../../src/config/load.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { loadConfig } from '../../support/config.ts';
 
 const interfaces = {
   lo: [{ address: '127.0.0.1', internal: true, family: 'IPv4' }],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadConfig } from '../../../src/config/load.ts';
+import { loadConfig } from '../../support/config.ts';
 
 const load = (file: string, env = {}) =>
   loadConfig({ env, readFile: () => file, hostname: 'node1', interfaces: {} }).edge;

@@ -127,12 +127,12 @@ it('the send step repeats rounds over all volumes while they shrink, and reports
   const sizes = [400, 100, 90, 20, 3, 1].map((mib) => mib * 1024 * 1024);
   const handOff: StepFakes['handOff'] = async (volume, to, { report }) => {
     calls.push(`${volume} to ${to}`);
-    report(50, `${volume}: half`);
+    report(`${volume}: half`, 50);
     return { snapshot: `${volume}@${calls.length}`, bytes: sizes[calls.length - 1] ?? 0 };
   };
   const { run } = actionsWith({ handOff } as unknown as StepFakes);
   const action: Action = { kind: 'send', volumes: ['a', 'b'], to: 'n2', rounds: 5 };
-  const report = (percent: number, detail: string) => reported.push(`${percent} ${detail}`);
+  const report = (detail: string, percent = -1) => reported.push(`${percent} ${detail}`);
   const sum = (list: number[]) => list.reduce((total, each) => total + each, 0);
   expect(await run(action, { ...options, report })).toEqual({
     snapshots: { a: 'a@5', b: 'b@6' },

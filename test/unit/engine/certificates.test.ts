@@ -39,7 +39,7 @@ async function runCertificatesStep(
     { kind: 'certificates', node: 'n1', hosts: ['a.lab'] },
     {
       signal: new AbortController().signal,
-      report: (_, detail) => void reported.push(detail),
+      report: (detail) => void reported.push(detail),
       mandate: { app: 'foo', fence: 1, operation: 'o' },
     },
   );

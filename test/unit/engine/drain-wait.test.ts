@@ -42,7 +42,7 @@ function node(
     proxiesIdle: idle,
     caddyRequests,
   } as unknown as StepFakes;
-  const report = (_: number, detail: string) => void reported.push(detail);
+  const report = (detail: string) => void reported.push(detail);
   const options = { signal: new AbortController().signal, report };
   return {
     reported,

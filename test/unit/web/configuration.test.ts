@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseImportLocation } from '../../../src/cli/import/location.ts';
+import { parseImportLocation } from '../../../src/cli/import/run-import.ts';
 import { upCommand } from '../../../src/cli/up/up.ts';
 import { domainRowsOf } from '../../../web/domains/addresses.ts';
 import { appNameError, vacantAppName } from '../../../web/new-app/app-name.ts';

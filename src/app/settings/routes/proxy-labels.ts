@@ -1,4 +1,5 @@
 import type { ProjectService } from '../model.ts';
+import { splitList } from './labels/route.ts';
 
 /** A site that a service declares for another reverse proxy. Its values are not validated. */
 export interface LabelledSite {
@@ -28,8 +29,6 @@ export function portInText(text: string | null | undefined): number | undefined 
   const port = /^\d{1,5}$/.test(text ?? '') ? Number(text) : 0;
   return port > 0 && port < 65_536 ? port : undefined;
 }
-
-const splitList = (text: string | null | undefined): string[] => (text ?? '').split(/[\s,]+/).filter(Boolean);
 
 function sitesAt(hosts: readonly string[], path: string, port: number | undefined): LabelledSite[] {
   if (hosts.length === 0) return port === undefined ? [] : [{ address: undefined, port }];

@@ -1,10 +1,13 @@
 import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
 import type { SettingsContext } from '../context.ts';
 import { domainAddress } from '../domain.ts';
 import { declaredSettings } from '../extension.ts';
 import type { ProjectModel, SettingsStageResult } from '../model.ts';
+import type { DomainSetting } from '../settings.ts';
 import { generateCaddyfile } from './caddyfile.ts';
+import { guessUpstream } from './candidates.ts';
 import { mailPortWarnings, ownProxyWarnings } from './client-addresses.ts';
 import { ensureResolvableName, replaceContainerNames } from './container-names.ts';
 import {
@@ -15,12 +18,11 @@ import {
   withheldDefaultDomain,
   writtenSiteWarnings,
 } from './labels/findings.ts';
-import { type ProjectLabels, readProjectLabels } from './labels/site-rules.ts';
+import { type LabelTarget, type ProjectLabels, readProjectLabels } from './labels/site-rules.ts';
 import { nodeNeedsOf } from './needs.ts';
 import { joinClusterNetwork, leaveNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
-import { servedDomains } from './optional-domains.ts';
 import { generateHaproxy, type ProxiedPort, routePorts } from './ports.ts';
-import { enableProfiles, startedServices } from './services.ts';
+import { enableProfiles, networkOwnerOf, startedServices } from './services.ts';
 import { type ResolvedSite, resolveSites } from './sites.ts';
 import { dropForbiddenTenantKeys } from './tenant-keys.ts';
 import {
@@ -202,4 +204,43 @@ function withHaproxies(routes: Routes, project: string, ports: readonly ProxiedP
   for (const [name, own] of Map.groupBy(ports, ({ service }) => service))
     changed[name] = { ...routes[name], HAPROXY: generateHaproxy(project, own) };
   return changed;
+}
+
+/**
+ * Returns the stored domains that the app serves. Nobody has requested an optional domain, which
+ * comes from the cluster's base domain. It is therefore omitted if the compose file has sites of its
+ * own, or if serving it would need an answer or a change to a service's network mode.
+ * @param withhold returns a warning if the optional domain must not lead to this upstream
+ */
+function servedDomains(
+  model: ProjectModel,
+  stored: readonly DomainSetting[],
+  hasOwnSite: boolean,
+  withhold: (site: LabelTarget) => Problem | undefined,
+): { domains: DomainSetting[]; warnings: Problem[] } {
+  const requested = stored.filter(({ optional }) => !optional);
+  const host = stored.find(({ optional }) => optional)?.host;
+  if (host === undefined || hasOwnSite) return { domains: requested, warnings: [] };
+  const { candidates, isCertain } = guessUpstream(model, host);
+  const [best] = candidates;
+  if (best === undefined) return { domains: requested, warnings: [] };
+  const owner = model.services[networkOwnerOf(model, best.service)];
+  const hasNetworkMode = Boolean(owner?.network_mode);
+  // An agent in the network of several nodes, such as a tunnel connector, is not a site.
+  if (isCertain && hasNetworkMode && owner?.labels?.['covey.nodes'] !== undefined)
+    return { domains: requested, warnings: [] };
+  if (isCertain && !hasNetworkMode) {
+    const withheld = withhold({ host, path: '', ...best });
+    if (withheld === undefined) return { domains: [...stored], warnings: [] };
+    return { domains: requested, warnings: requested.length > 0 ? [] : [withheld] };
+  }
+  const reason = isCertain
+    ? `service ${best.service} sets \`network_mode\``
+    : 'it could lead to several services or ports';
+  const warning = createWarning('setting-unused', {
+    subject: host,
+    message: `The default domain ${host} is not served, because ${reason}.`,
+    fix: `To serve it, choose its port, for example with \`--domain ${host}=${best.service}:${best.port}\`.`,
+  });
+  return { domains: requested, warnings: requested.length > 0 ? [] : [warning] };
 }

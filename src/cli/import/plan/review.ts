@@ -1,12 +1,12 @@
 import { formatSize } from '../../../lib/bytes.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { CoveyError, ignoreCode } from '../../../lib/errors.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { print, printJson, sanitizeLine } from '../../output.ts';
 import { nodesOfPlan, printPlanned } from '../../up/deploy.ts';
 import { alignedSection } from '../../up/summary-text.ts';
 import { type ImportContext, importSourceOf } from '../context.ts';
 import { currentContainersOf, helperImagesOf } from '../discover/project.ts';
-import { measureDirectories } from '../discover/sizes.ts';
+import type { RemoteHost } from '../remote.ts';
 import type { ImportPlan } from './plan-import.ts';
 
 /** The data grows during the import, and the filesystem needs space for its metadata. */
@@ -116,4 +116,37 @@ async function assertEnoughSpace({ session }: ImportContext, plan: ImportPlan, b
     `The data of ${plan.app} needs ${formatSize(needed)}, but the volume store of ${master} has ${formatSize(load.storeFreeBytes)} free.`,
     { hint: 'Free some space, choose another node with `--master`, or leave a path behind with `--leave`.' },
   );
+}
+
+/** Prints one line for each argument. `du` also fails if a file vanishes, but prints the total. */
+const MEASURE = `command -v du >/dev/null || exit
+for path; do set -- $(du -sk "$path/." 2>/dev/null); echo "$1"; done`;
+
+/**
+ * Returns the bytes that each directory occupies. The files may belong to any user, so `du` runs as
+ * root, if necessary in a container. The map is empty if no image has `du`.
+ */
+async function measureDirectories(
+  host: RemoteHost,
+  { paths, helperImages }: { paths: readonly string[]; helperImages: readonly string[] },
+  signal: AbortSignal,
+): Promise<Map<string, number>> {
+  const targets = paths.map((_, index) => `/covey-measured/${index}`);
+  const mounts = paths.map(
+    (path, index) =>
+      `--mount=type=bind,"source=${path.replaceAll('"', '""')}",target=${targets[index]},readonly`,
+  );
+  const run = ['docker', 'run', '--rm', '--network=none', '--user=0', '--entrypoint=sh', ...mounts];
+  const commands = [
+    ['sh', '-c', `[ "$(id -u)" = 0 ] || exit\n${MEASURE}`, 'sh', ...paths],
+    ...helperImages.map((image) => [...run, image, '-c', MEASURE, 'sh', ...targets]),
+  ];
+  for (const argv of paths.length === 0 ? [] : commands) {
+    const output = await host.run(argv, { signal }).catch(ignoreCode('failed'));
+    if (output === undefined) continue;
+    const kibibytes = output.split('\n').map((line) => Number.parseInt(line, 10));
+    const sizes = paths.map((path, index) => [path, (kibibytes[index] ?? Number.NaN) * 1024] as const);
+    return new Map(sizes.filter(([, bytes]) => !Number.isNaN(bytes)));
+  }
+  return new Map();
 }

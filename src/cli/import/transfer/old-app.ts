@@ -1,6 +1,6 @@
 import type { ProjectModel } from '../../../app/settings/model.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import { retry } from '../../../lib/retry.ts';
 import { type HostContainer, listHostContainers } from '../discover/containers.ts';
 import { type HostProject, serviceContainersOf } from '../discover/project.ts';
 import type { RemoteHost } from '../remote.ts';
@@ -108,17 +108,11 @@ export function openOldApp(host: RemoteHost, project: HostProject): OldApp {
 
     async restart() {
       const signal = AbortSignal.timeout(RESTART_TIMEOUT_MS);
-      const reconnecting = AbortSignal.timeout(RECONNECT_TIMEOUT_MS);
-      for (;;) {
-        try {
-          await host.run(shell(RESTART, script), { signal, label: 'Restarting the old app' });
-          return;
-        } catch (thrown) {
-          if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-          await sleep(RECONNECT_DELAY_MS, reconnecting);
-          if (reconnecting.aborted) throw thrown;
-        }
-      }
+      await retry(() => host.run(shell(RESTART, script), { signal, label: 'Restarting the old app' }), {
+        intervalMs: RECONNECT_DELAY_MS,
+        timeoutMs: RECONNECT_TIMEOUT_MS,
+        shouldRetry: ({ code }) => code === 'unavailable',
+      });
     },
   };
 }

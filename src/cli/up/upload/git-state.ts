@@ -1,6 +1,6 @@
 import { loadFullEnvironment } from '../../../config/cli-environment.ts';
 import { runCommand } from '../../../lib/command.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { ignoreCode } from '../../../lib/errors.ts';
 import type { BytePath } from './byte-path.ts';
 
 /** The position of a directory in the git repository that tracks files in it. */
@@ -20,9 +20,7 @@ export async function readLocalGitState(root: string, signal: AbortSignal): Prom
       signal,
       encoding: 'latin1',
       accept: [0, 1, 128], // 128 outside a repository. 1 from the stub that macOS has without git.
-    }).catch((thrown) => {
-      if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-    });
+    }).catch(ignoreCode('unavailable'));
     return result?.exitCode === 0 ? result.stdout : '';
   };
   const tracked = new Set<BytePath>();

@@ -90,7 +90,7 @@ async function withLinkTarget(root: string, path: string): Promise<BytePath[]> {
   const absolute = posix.resolve(root, path);
   const real = await realpath(absolute).catch((thrown) => {
     // The scan reports an unreadable path if it is part of the upload.
-    if (['ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES'].some((code) => hasCode(thrown, code))) return absolute;
+    if (hasCode(thrown, 'ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES')) return absolute;
     throw sourceReadError(toBytePath(path), thrown);
   });
   return [absolute, real]

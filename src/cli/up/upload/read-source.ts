@@ -24,8 +24,8 @@ export const sourceChangedError = (path: BytePath): CoveyError =>
 /** Converts the error of a file system call on a path of the upload. */
 export function sourceReadError(path: BytePath, thrown: unknown): CoveyError {
   if (thrown instanceof CoveyError) return thrown;
-  if (['ENOENT', 'ENOTDIR', 'ELOOP'].some((code) => hasCode(thrown, code))) return sourceChangedError(path);
-  if (hasCode(thrown, 'EACCES') || hasCode(thrown, 'EPERM'))
+  if (hasCode(thrown, 'ENOENT', 'ENOTDIR', 'ELOOP')) return sourceChangedError(path);
+  if (hasCode(thrown, 'EACCES', 'EPERM'))
     return new CoveyError('invalid', `Cannot read ${displayPath(path)}: permission denied.`, {
       cause: thrown,
       hint: 'A container may have created it as another user. To upload it, stop the container and run the command with `sudo -E`. To start without it, move it out of the directory or list it in .coveyignore.',
@@ -44,7 +44,7 @@ export async function readSourceText(root: string, path: BytePath): Promise<stri
     const file = pathOnDisk(root, path);
     return (await stat(file)).isFile() ? await readFile(file, 'latin1') : undefined;
   } catch (thrown) {
-    if (['ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES'].some((code) => hasCode(thrown, code))) return undefined;
+    if (hasCode(thrown, 'ENOENT', 'ENOTDIR', 'ELOOP', 'EACCES')) return undefined;
     throw sourceReadError(path, thrown);
   }
 }

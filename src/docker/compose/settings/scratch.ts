@@ -1,7 +1,7 @@
-import { mkdtemp, realpath, rm } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isDirectory } from '../../../lib/files.ts';
+import { isDirectory, withTemporaryDirectory } from '../../../lib/files.ts';
 
 /** A tmpfs on every Linux system, and so on every node. */
 const TMPFS_DIR = '/dev/shm';
@@ -9,10 +9,7 @@ const TMPFS_DIR = '/dev/shm';
 /** Runs `work` with a private directory for files that contain values, and deletes it afterwards. */
 export async function withScratchDirectory<T>(work: (directory: string) => Promise<T>): Promise<T> {
   const parent = await realpath((await isDirectory(TMPFS_DIR)) ? TMPFS_DIR : tmpdir());
-  const directory = await mkdtemp(join(parent, 'covey-values-'));
-  try {
+  return await withTemporaryDirectory(join(parent, 'covey-values-'), async (directory) => {
     return await work(directory);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  });
 }

@@ -23,8 +23,7 @@ const HEADER_BYTES = 20;
 
 /** The upload reports a path that it cannot read. */
 function ignoreUnreadable(thrown: unknown): undefined {
-  if (['EACCES', 'ENXIO', 'ENOENT', 'ENOTDIR', 'ELOOP'].some((code) => hasCode(thrown, code)))
-    return undefined;
+  if (hasCode(thrown, 'EACCES', 'ENXIO', 'ENOENT', 'ENOTDIR', 'ELOOP')) return undefined;
   throw thrown;
 }
 

@@ -91,7 +91,7 @@ export async function refreshAddresses(
       (await outputOf(engine, container, ['sh', '-c', RELOAD_NGINX_SCRIPT, program], signal)) ??
       (await outputOf(engine, container, [program, '-s', 'reload'], signal)); // The image may have no shell.
     // The address is often the same, and the `health` step notices if it is not.
-    report(-1, `${output === undefined ? 'cannot reload' : 'reloaded'} nginx in ${container.name}`);
+    report(`${output === undefined ? 'cannot reload' : 'reloaded'} nginx in ${container.name}`);
   }
 }
 

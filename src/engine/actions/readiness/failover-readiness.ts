@@ -76,7 +76,7 @@ export async function waitForFailoverStartup(
     const starting = unready.filter(isStarting).map(({ name }) => name);
     if (starting.length === 0) break;
     const message = `waiting for ${starting.join(', ')}`;
-    if (message !== lastMessage) report(-1, message);
+    if (message !== lastMessage) report(message);
     lastMessage = message;
     const { first, longest, shareOfWait } = POLL_INTERVAL_MS;
     await sleepOrThrow(Math.min(longest, first + (performance.now() - startedAt) * shareOfWait), signal);

@@ -1,7 +1,13 @@
 import { jointlyWrittenVolumes } from '../../../app/claims.ts';
 import { parseGitApiUrl } from '../../../app/follow.ts';
-import { assertNoVolumeLost } from '../../../app/record.ts';
+import { type AppRecord, assertNoVolumeLost } from '../../../app/record.ts';
+import { releaseSchema } from '../../../app/release.ts';
+import { isSameSettings } from '../../../app/settings/settings.ts';
+import type { AppSummary } from '../../../app/settings/summary.ts';
+import { ifAvailable } from '../../../cluster/memory.ts';
 import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
+import { assertNoWitness } from '../../../cluster/placement/witness.ts';
+import type { Member } from '../../../consul/members.ts';
 import {
   assertNoSwarmConflicts,
   checkClaimConflicts,
@@ -11,12 +17,22 @@ import {
 } from '../../../engine/claims/conflicts.ts';
 import { resolveFileServers } from '../../../engine/claims/file-servers.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { withRequestedProtection } from '../../routes/index.ts';
 import { checkOwnerQuotas } from '../../tenants/index.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
-import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, SurveyedDeploy } from './stages.ts';
+import type {
+  AdmittedDeploy,
+  DeployDeps,
+  InspectedDeploy,
+  PlacedDeploy,
+  ReleaseSpec,
+  RequestedDeploy,
+  SurveyedDeploy,
+} from './stages.ts';
+import { olderNodes } from './writes-guard.ts';
 
 /** Checks the tenant's quotas and the nodes' architectures, and builds the new record. */
 export async function admitRelease(
@@ -113,4 +129,72 @@ export function assertVolumesPresent({ existing, volumes, data, survey, oldSurve
   const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
   const used = volumes.filter((volume) => !restored.includes(volume));
   if (existing) assertNoVolumeLost(existing, used, (oldSurvey ?? survey).volumes);
+}
+
+/**
+ * Checks that a deploy gives no role to a witness, and returns the members with the witnesses
+ * marked. A failover may use a node that became a witness while it had a part of the app, because
+ * that node may have the only replica.
+ * @throws CoveyError `refused`
+ */
+export function admitWitnesses(
+  { memory }: Pick<DeployDeps, 'memory'>,
+  spec: Pick<ReleaseSpec, 'master' | 'slave' | 'data'>,
+  old: AppRecord | undefined,
+  members: readonly Member[],
+): RequestedDeploy['members'] {
+  const exempt = spec.data.from === 'replicas' ? [old?.slave, ...(old?.balanced?.nodes ?? [])] : [];
+  const witnesses = (ifAvailable(() => memory.nodes()) ?? []).filter(
+    ({ name, witness }) => witness && !exempt.includes(name),
+  );
+  assertNoWitness(spec, old, witnesses);
+  return members.map((member) =>
+    witnesses.some(({ name }) => name === member.name) ? { ...member, witness: true } : member,
+  );
+}
+
+/**
+ * Checks that every node would apply the proxy labels of a new release. A node with version 0.3.0
+ * serves the site without them, also after a move or a failover. A release that has run passes, so
+ * that the app can still leave a node that is being upgraded.
+ * @throws CoveyError `refused`
+ */
+export async function assertLabelsSupported(deps: DeployDeps, deploy: InspectedDeploy): Promise<void> {
+  const { spec, old, commit, settings, members, fetch, release } = deploy;
+  if (!settings || spec.target) return;
+  if (old?.commit === commit && isSameSettings(old.settings, settings)) return;
+  const older = olderNodes(deps, members);
+  if (older.length === 0) return;
+  const mayHideLabels = older.includes(spec.master) && release.summary?.sites.length;
+  const summary = mayHideLabels ? await summaryOnCoordinator(deps, deploy) : release.summary;
+  const sites = new Set(summary?.siteLabels.map(({ site }) => site));
+  // An older node would also serve a default domain that is withheld because of a label.
+  if (
+    fetch.settings?.isDefaultDomainNew &&
+    summary?.warnings?.some(({ reason }) => reason === 'label-not-applied')
+  )
+    for (const { host, optional } of settings.domains) if (optional) sites.add(host);
+  if (sites.size === 0) return;
+  throw new CoveyError(
+    'refused',
+    `The proxy labels of ${[...sites].join(', ')} need a newer version of covey on ${older.join(', ')}. The site could otherwise become public.`,
+    { hint: 'Finish the upgrade of the cluster, and deploy again.' },
+  );
+}
+
+/** Inspects a temporary copy of the release on this node, because an older master reports no labels. */
+async function summaryOnCoordinator(
+  { node }: DeployDeps,
+  { operation, spec, fetch, commit }: InspectedDeploy,
+): Promise<AppSummary | undefined> {
+  const { folder, project } = fetch;
+  const copy = { ...fetch, commit, from: spec.master };
+  const title = `fetch the release from ${spec.master}`;
+  try {
+    await operation.prepare(node, title, copy);
+    const inspect = { kind: 'inspect', folder, project, commit, listsProblems: true } as const;
+    return releaseSchema.parse(await operation.prepare(node, 'read the proxy labels', inspect)).summary;
+  } finally {
+    await operation.forget(node, title, copy);
+  }
 }

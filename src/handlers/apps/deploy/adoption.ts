@@ -1,3 +1,4 @@
+import { userSettingsOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { parseServiceMount } from '../../../app/settings/data/mount-paths.ts';
@@ -22,7 +23,7 @@ export async function settingsOfDeploy(
 ): Promise<AppSettings | undefined> {
   const settings = (spec.settings === undefined ? old?.settings : spec.settings) ?? undefined;
   if (!old || !settings || settings.data_only || spec.target) return settings;
-  if (old.settings && !old.settings.data_only) return settings;
+  if (userSettingsOf(old)) return settings;
   const { app: name } = operation;
   if (old.master !== spec.master)
     throw new CoveyError('refused', `${name} cannot be adopted and moved in one step.`, {
@@ -52,7 +53,7 @@ export async function settingsOfDeploy(
 
 /** Warns about each port that Docker has published on the master, and that an adoption gives to HAProxy. */
 export function forwardedPortWarnings({ old, record, release }: AdmittedDeploy): Problem[] {
-  if (!old || (old.settings && !old.settings.data_only)) return [];
+  if (!old || userSettingsOf(old)) return [];
   const before = proxiedPortsIn(Object.keys(old.haproxy));
   const added = proxiedPortsIn(Object.keys(record.haproxy)).filter((port) => !before.includes(port));
   return (release.summary?.ports ?? []).flatMap(({ service, published, protocol, reach }) => {

@@ -1,5 +1,6 @@
 import { listNames } from '../../../app/changes/model-changes.ts';
 import { comparisonSchema, type ReleaseComparison } from '../../../app/changes/service-change.ts';
+import { userSettingsOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
@@ -20,8 +21,7 @@ export async function compareWithRunning(
 ): Promise<ReleaseComparison | undefined> {
   const { operation, spec, old, record, release } = deploy;
   if (!old || old.master !== record.master) return undefined;
-  if ([old, record].some((each) => !each.settings || each.settings.data_only || isAppStopped(each)))
-    return undefined;
+  if ([old, record].some((each) => !userSettingsOf(each) || isAppStopped(each))) return undefined;
   const restartsAll = findFullRestartReason(deps, deploy, input);
   if (restartsAll !== undefined) return { restartsAll };
   const { name, project } = spec.identity;

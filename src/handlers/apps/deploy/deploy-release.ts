@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../../app/identity.ts';
-import { deployDirectory } from '../../../app/record.ts';
+import { type AppRecord, deployDirectory } from '../../../app/record.ts';
 import { gitSourceOf, releaseSettingsOf } from '../../../app/settings/settings.ts';
 import { assertNotImporting } from '../../../app/stopped.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
@@ -8,16 +8,20 @@ import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { assertNoPendingRename } from '../../../engine/operations/pending-rename.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/index.ts';
-import { admitPlacement, admitRelease, assertVolumesPresent } from './admit.ts';
+import {
+  admitPlacement,
+  admitRelease,
+  admitWitnesses,
+  assertLabelsSupported,
+  assertVolumesPresent,
+} from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { prepareFailover } from './failover.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
-import { assertLabelsSupported } from './label-support.ts';
 import { gatherFromCluster, type PlannedRelease, planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
-import { sameCommitHint } from './same-commit-hint.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
 import type {
   AdmittedDeploy,
@@ -27,7 +31,6 @@ import type {
   ReleaseSpec,
   RequestedDeploy,
 } from './stages.ts';
-import { admitWitnesses } from './witnesses.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
 type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
@@ -179,5 +182,30 @@ export async function resolveDeployRequest(
     },
     viewer,
     tenantView: viewer && tenantViewOf(viewer, [...records.readable, ...records.unreadable]),
+  };
+}
+
+/**
+ * A move also deploys the branch's newest commit, which may be why it fails. Call `onFetched` with
+ * the commit that is deployed; `explain` then adds `--same-commit` to the hint of an error.
+ * @param requested `commit` is empty for the newest commit of the branch
+ */
+function sameCommitHint(
+  running: Pick<AppRecord, 'master' | 'commit'> | undefined,
+  requested: { master: string; commit: string },
+) {
+  let advice: string | undefined;
+  return {
+    onFetched(commit: string): void {
+      if (running?.commit === undefined || running.commit === commit) return;
+      if (requested.commit !== '' || requested.master === running.master) return;
+      advice = `The move also tried to deploy a newer commit, ${commit.slice(0, 10)}. To move the running commit ${running.commit.slice(0, 10)} instead, add \`--same-commit\`.`;
+    },
+    explain(thrown: unknown): unknown {
+      const { code, message, hint } = asCoveyError(thrown);
+      if (advice === undefined || code === 'cancelled') return thrown;
+      // The message is that of the step that failed.
+      return new CoveyError(code, message, { cause: thrown, hint: hint ? `${hint}\n${advice}` : advice });
+    },
   };
 }

@@ -1,3 +1,4 @@
+import { appModelOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { restoreCommandOf } from '../../../app/suggested-commands.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
@@ -67,7 +68,7 @@ async function findLastStates(
 function earlierDataWarnings(input: DeployInput, states: readonly LastState[], dryRun: boolean): Problem[] {
   const { identity, record, data, target } = input;
   // A rollback has its own warning, and an import or a restore brings its own data.
-  if (!record.settings || record.importing || target || data.from !== 'volumes') return [];
+  if (!appModelOf(record).inspectsData || record.importing || target || data.from !== 'volumes') return [];
   // A copy has newer data than any snapshot.
   const copied = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? volume.name : []));
   const unused = states.filter(({ volume }) => !copied.includes(volume));

@@ -2,6 +2,9 @@ import { withoutUrlCredentials } from '../../../access/repositories.ts';
 import { type Identity, nameInAddress } from '../../../app/identity.ts';
 import { describePreview } from '../../../app/preview.ts';
 import { goalAfterSlaveChoice } from '../../../app/protection-goal.ts';
+import type { NamedRecord } from '../../../app/record.ts';
+import type { AppSettings } from '../../../app/settings/settings.ts';
+import { PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import {
   type AppRecords,
@@ -9,6 +12,7 @@ import {
   assertRecordReadable,
   type ExistingRecord,
   findApp,
+  loadRecord,
   loadRecords,
 } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
@@ -16,23 +20,26 @@ import { type AppOperation, runOperation } from '../../../engine/operations/oper
 import { assertMaster, liveMember, resolvePlacement } from '../../../engine/operations/placement.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
+import type { AppImage__Output as AppImage } from '../../../generated/covey/v1/AppImage.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
 import { assertBranch, assertRepo } from '../../../git/names.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { joinSentences } from '../../../lib/output-block.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
+import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
+import { queryAppImages } from '../../images/index.ts';
 import { previewProtection } from '../../routes/index.ts';
+import { createAppVariables } from '../../secrets/index.ts';
 import { resolveAppIdentity } from '../../tenants/index.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { changeReplica } from '../replica/change.ts';
 import { involvesOlderPeer, replicaChangeOfDeploy } from '../replica/requested.ts';
 import { deployRelease } from './deploy-release.ts';
 import { failoverRequestFields } from './failover.ts';
-import { inheritedSettings } from './preview-settings.ts';
 import type { DeployDeps, ReleaseSpec } from './stages.ts';
-import { finishIfUpToDate } from './up-to-date.ts';
 
 /**
  * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can
@@ -186,3 +193,87 @@ function runningCommit(
     },
   );
 }
+
+/**
+ * Returns the settings of a new preview: those of its original with the other branch, or undefined
+ * if the original has none. It gets only the variables that are meant for previews. The others could
+ * give an unreviewed branch the credentials of production systems.
+ */
+async function inheritedSettings(
+  deps: Pick<DeployDeps, 'kv' | 'vault'>,
+  { app, signal, emit }: AppOperation,
+  { original: { name, record }, branch, by }: { original: NamedRecord; branch: string; by: string },
+): Promise<AppSettings | undefined> {
+  if (!record.settings) return undefined;
+  const { variables: current, source, ...others } = record.settings;
+  const variables = await createAppVariables(deps).copyForPreview(
+    { app: name, owner: record.owner },
+    current,
+    { app, owner: record.owner },
+    by,
+    signal,
+  );
+  const withheld = [...new Set(current?.names.map((each) => each.name))].filter(
+    (each) => !each.startsWith(PREVIEW_VARIABLE_PREFIX) && !variables?.names.some((own) => own.name === each),
+  );
+  if (withheld.length > 0) {
+    const warning = createWarning('variable-unset', {
+      message: `A preview does not get these variables of ${name}: ${withheld.join(', ')}.`,
+      fix: `Set a value for new previews with \`covey env set ${name} ${PREVIEW_VARIABLE_PREFIX}NAME=VALUE\`. A copy of the app's database needs the app's password.`,
+    });
+    emit(warningProgress(app, warning));
+  }
+  return {
+    ...others,
+    ...(source?.kind === 'git' && { source: { ...source, branch } }),
+    ...(variables && { variables }),
+  };
+}
+
+/** Timeout for querying an app's registries. It is long because the update needs them anyway. */
+const REGISTRY_TIMEOUT_MS = 40_000;
+
+/**
+ * Returns true if all of the app's images are up to date. In that case it has already reported this
+ * and the operation's outcome, so the caller has nothing left to do.
+ * Errors: `unavailable` if no registry has a newer image but some are unreachable.
+ */
+export async function finishIfUpToDate(
+  { kv, peer }: Pick<ClusterContext, 'kv' | 'peer'>,
+  { app, requestId, emit, repeated, signal }: AppOperation,
+): Promise<boolean> {
+  const existing = await loadRecord(kv, app, signal);
+  // `deployRelease` handles a missing app and a repeated request.
+  if (existing === undefined || existing.record.deploy_id === requestId) return false;
+  const query = { app, now: true, withinMs: REGISTRY_TIMEOUT_MS };
+  const images = await queryAppImages(peer, existing.record.master, query, signal).catch(
+    (thrown: unknown) => {
+      signal.throwIfAborted();
+      const message = joinSentences([
+        `Cannot check for newer images before pulling them: ${asCoveyError(thrown).message}`,
+      ]);
+      emit(warningProgress(app, createWarning('images-not-checked', { message })));
+      return [];
+    },
+  );
+  if (images.length === 0 || images.some(mayBeNewer)) return false;
+  const unchecked = images.filter(({ newest }) => newest === '');
+  if (unchecked.length > 0) {
+    const reasons = unchecked.map(({ image, error }) => `${image}: ${error}`);
+    throw new CoveyError(
+      'unavailable',
+      joinSentences([`Cannot check whether ${app} has newer images.`, ...reasons]),
+      {
+        hint: "Check that the app's master can reach the registry and is logged in to it.",
+      },
+    );
+  }
+  const message = `Nothing is deployed: the images of ${app} are up to date.`;
+  emit(warningProgress(app, createWarning('images-up-to-date', { message })));
+  repeated(existing.record.deploy_id ?? '', existing.index);
+  return true;
+}
+
+/** Also true if the running image, or the base image of a built one, is unknown. */
+const mayBeNewer = ({ outdated, image, newest, running }: AppImage): boolean =>
+  outdated || image === '' || (newest !== '' && running === '');

@@ -1,14 +1,20 @@
 import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.ts';
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
+import { expectedHold } from '../../../app/history.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { hasSameImageInputs } from '../../../app/settings/settings.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
+import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import { mayHaveNewClaims } from '../../../engine/claims/conflicts.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
+import { loadHistory } from '../../../engine/operations/log.ts';
 import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
-import { surveyAdditionalNodes } from '../../../engine/operations/survey.ts';
-import type { ActionKind } from '../../../engine/plan.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
+import { surveyAdditionalNodes, surveyNode } from '../../../engine/operations/survey.ts';
+import type { ActionKind, MoveEstimate } from '../../../engine/plan.ts';
 import {
   assertDeployable,
   type DeployPlan,
@@ -24,7 +30,6 @@ import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
 import { findEarlierData } from './earlier-data.ts';
-import { estimateMove } from './move-estimate.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 import { guardReleaseWrites } from './writes-guard.ts';
@@ -185,4 +190,22 @@ export function runningImages(deploy: PlacedDeploy): PastRelease['images'] | nul
   const images = releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;
   if (images === undefined || Object.keys(images.ids).length === 0) return null;
   return { ...images, node: live.includes(images.node) ? images.node : spec.master };
+}
+
+/** Estimates the bytes that a move sends and how long it holds requests, for a dry run. */
+async function estimateMove(
+  { kv }: Pick<ClusterContext, 'kv'>,
+  operation: AppOperation,
+  { old, record, survey }: { old: AppRecord; record: AppRecord; survey: NodeSurvey },
+): Promise<MoveEstimate> {
+  const { app: name, signal } = operation;
+  const volumes = old.volumes.filter((volume) => record.volumes.includes(volume));
+  const { states = {} } = survey;
+  // An older peer reports neither its volume states nor the number of missing bytes.
+  const lacks = survey.states && Object.fromEntries(volumes.map((volume) => [volume, states[volume] ?? []]));
+  const title = 'estimate the amount of data to send';
+  const sourceSurvey = lacks && (await surveyNode(old.master, { operation, name, volumes, title, lacks }));
+  // The history only improves the estimate, so a failure to load it must not fail the plan.
+  const history = await loadHistory(kv, name, signal).catch(() => undefined);
+  return { bytes: sourceSurvey?.lacking, hold: expectedHold(history ?? [], true) };
 }

@@ -1,4 +1,5 @@
 import { appsOfEvent, type EventRequest, readEvent } from '../../../app/event.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClaimRecord, type Claims, compareClaims } from '../../../consul/claims.ts';
 import type { ConsulEvent, ConsulEvents } from '../../../consul/events.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
@@ -8,12 +9,10 @@ import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { DISRUPTIVE_STEP_ID } from '../../follow/index.ts';
 
-export interface EventBridgeDeps {
-  node: string;
+export interface EventBridgeDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   events: ConsulEvents;
   claims: Claims;
   cluster: Pick<RpcHandlers['Cluster'], 'Deploy' | 'Destroy' | 'Migrate'>;
-  logger: Logger;
   /** The delay before an event is retried after a transient error, in milliseconds. */
   retryDelayMs: number;
   signal: AbortSignal;

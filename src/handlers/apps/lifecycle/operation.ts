@@ -15,7 +15,7 @@ import { surveyAdditionalNodes, surveyNode } from '../../../engine/operations/su
 import type { LifecycleInput } from '../../../engine/planner/lifecycle.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { StopRequest__Output as LifecycleRequest } from '../../../generated/covey/v1/StopRequest.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, serviceNotFoundError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import type { CallContext } from '../../../rpc/handler.ts';
@@ -85,9 +85,7 @@ function requestedServices({ name, record }: ExistingRecord, requested: readonly
   const all = Object.keys(record.ct);
   const unknown = requested.find((service) => !all.includes(service));
   if (unknown === undefined) return requested.length === 0 ? all : [...new Set(requested)];
-  throw new CoveyError('not-found', `${name} has no service ${JSON.stringify(unknown)}.`, {
-    hint: `Choose one of these services: ${all.toSorted().join(', ')}.`,
-  });
+  throw serviceNotFoundError(name, JSON.stringify(unknown), all.toSorted());
 }
 
 async function hasSucceeded(

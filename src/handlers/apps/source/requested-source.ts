@@ -1,4 +1,5 @@
 import { findAppOfSource, type Identity, identify, normaliseRepo, projectOf } from '../../../app/identity.ts';
+import { userSettingsOf } from '../../../app/model.ts';
 import { isPushedRepo } from '../../../app/pushed.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { changeSettings } from '../../../app/settings/change.ts';
@@ -67,9 +68,9 @@ function assertChangeable({ name, record }: ExistingRecord, { repo, branch, path
 }
 
 function settingsWithPath({ name, record }: ExistingRecord, path: string): AppSettings | undefined {
-  const settings = record.settings ?? undefined;
-  if (path === '') return settings;
-  if (!settings || settings.data_only)
+  if (path === '') return record.settings ?? undefined;
+  const settings = userSettingsOf(record);
+  if (!settings)
     throw new CoveyError('refused', `${name} has no settings, so its compose file is always in the root.`, {
       hint: `Run \`covey app adopt ${name}\` first, which converts the app with its data.`,
     });

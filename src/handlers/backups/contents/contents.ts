@@ -6,6 +6,7 @@ import { validSiteHosts } from '../../../app/definition/sites.ts';
 import { APP_PREFIX, RELEASES_PREFIX } from '../../../app/keys.ts';
 import { type AppRecord, deployDirectory, parseRecord, recordSchema } from '../../../app/record.ts';
 import { parseReleases } from '../../../app/releases.ts';
+import { appNotFoundError } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { ImageRegistry } from '../../../docker/images/registry.ts';
 import { archiveGitDir } from '../../../docker/release-cleanup.ts';
@@ -225,10 +226,7 @@ export function createBackupContents(deps: {
 
   const save: BackupContents['save'] = async ({ app, snapshots, at, pulled = {} }, { signal, report }) => {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
-    if (entry === undefined)
-      throw new CoveyError('not-found', `There is no app ${app}.`, {
-        hint: 'Run `covey app list` to list the apps.',
-      });
+    if (entry === undefined) throw appNotFoundError(app);
     const record = parseRecord(app, entry.value);
     const release = deployDirectory(deployRoot, app, record);
     return onDisk(`${UPLOAD_DIR_PREFIX}${app}`, async (volumes) => {
@@ -240,7 +238,7 @@ export function createBackupContents(deps: {
           readonly: true,
           signal,
         });
-      report(-1, 'waiting for other backups on this node');
+      report('waiting for other backups on this node');
       const work = () =>
         withMemoryDirectory({ node, memory, name: app }, async (directory) => {
           const { settings, repository } = await backupStore.open(signal);
@@ -280,7 +278,7 @@ export function createBackupContents(deps: {
           const { limit } = settings;
           const input = { directory, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
-          report(100, `${formatSize(sent)} of new data`);
+          report(`${formatSize(sent)} of new data`, 100);
           const consequence =
             record.settings?.source?.kind === 'upload'
               ? 'this backup can restore only the data. Upload the directory again with `covey up`'
@@ -319,7 +317,7 @@ export function createBackupContents(deps: {
     await onDisk(DOWNLOAD_DIR, async (directory) => {
       for (const { volume } of missing) await createSubvolume(join(directory, volume), { signal });
       const include = missing.map(({ volume }) => `/volumes/${volume}`);
-      report(-1, formatSize(backup.bytes ?? 0));
+      report(formatSize(backup.bytes ?? 0));
       await restic.load(repository, { id: backup.id, include, into: workRoot }, options);
       for (const { volume, name } of missing)
         await snapshotSubvolume(join(directory, volume), store.snapshotPath(name), {

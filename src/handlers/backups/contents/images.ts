@@ -127,7 +127,7 @@ export function createBackupImages(deps: {
       await writeFile(join(directory, 'image.json'), JSON.stringify(imageFile));
       await mkdir(join(directory, 'layers'));
       for (const layer of image.layers) {
-        report(-1, `reading image ${hexOf(id).slice(0, 12)}`);
+        report(`reading image ${hexOf(id).slice(0, 12)}`);
         await writeLayer(join(directory, 'layers', hexOf(layer.diffId)), layer, signal);
       }
       const input = { directory, paths: ['image.json', 'layers'], host: node, at: Date.now() };
@@ -242,7 +242,7 @@ export function createBackupImages(deps: {
     for (const id of releaseImageIds({ ...images, node })) {
       const name = retainedImageName(projectOf(app), id);
       if ((await engine.image(name, { signal })) !== undefined) continue;
-      report(-1, `image ${hexOf(id).slice(0, 12)}`);
+      report(`image ${hexOf(id).slice(0, 12)}`);
       const from = images.pulled[id];
       const snapshot = snapshots.findLast(({ tags }) => tags.includes(imageTag(id)))?.id;
       try {

@@ -4,7 +4,7 @@ import type { ResticProcess } from './restic-process.ts';
 
 export interface ResticLockOptions {
   signal: AbortSignal;
-  report?: (percent: number, detail: string) => void;
+  report?: (detail: string, percent?: number) => void;
   /** How long to wait for the lock of another process. */
   lockWaitMs?: number;
 }
@@ -35,7 +35,7 @@ export function createResticLockWaiter(restic: ResticProcess, isClockWrong: () =
       } catch (thrown) {
         const leftMs = Math.max(0, deadline - performance.now());
         if (resticFailureOf(thrown)?.kind !== 'locked' || (flags.length > 0 && leftMs === 0)) throw thrown;
-        if (leftMs > 0) report?.(-1, 'waiting for the lock on the repository');
+        if (leftMs > 0) report?.('waiting for the lock on the repository');
         // To a clock that is ahead, live locks look expired.
         if (!isClockWrong())
           await restic.run(repository, ['unlock'], { signal, timeoutMs: UNLOCK_TIMEOUT_MS });

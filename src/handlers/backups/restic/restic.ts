@@ -45,7 +45,7 @@ export interface ResticSnapshot {
 
 export interface ResticOptions {
   signal: AbortSignal;
-  report?: (percent: number, detail: string) => void;
+  report?: (detail: string, percent?: number) => void;
 }
 
 export interface Restic {
@@ -325,7 +325,7 @@ export function createRestic({
       const onLine = (line: string) => {
         done ??= readJson(line, summarySchema);
         const data = readJson(line, progressSchema);
-        if (data) report?.(Math.floor(data.percent_done * 100), `${formatSize(data.bytes_done)} read`);
+        if (data) report?.(`${formatSize(data.bytes_done)} read`, Math.floor(data.percent_done * 100));
       };
       const args = [
         ...['--json', '--host', host, '--time', formatResticTime(at)],

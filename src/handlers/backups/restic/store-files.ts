@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { glob, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { glob, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runCommand } from '../../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import { ifExists } from '../../../lib/files.ts';
+import { ifExists, withTemporaryDirectory } from '../../../lib/files.ts';
 import { type ResticRepository, sftpTarget } from './repository.ts';
 import { redactRepositorySecrets } from './restic-process.ts';
 
@@ -97,14 +97,11 @@ export function createRepositoryFiles({
     const listing = await sftp(repository, [`-ls -ln ${RESERVE_FILE}`], signal);
     const [, present = 0] = /^-\S+\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(listing) ?? [];
     if (Number(present) >= bytes) return;
-    const directory = await mkdtemp(join(workDir, 'tmp', 'reserve-'));
-    try {
+    return await withTemporaryDirectory(join(workDir, 'tmp', 'reserve-'), async (directory) => {
       const file = join(directory, RESERVE_FILE);
       await writeFile(file, randomMebibytes(bytes), { signal });
       await sftp(repository, [`put ${quote(file)} ${RESERVE_FILE}`], signal);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    });
   }
 
   async function reserveInDirectory({ url }: ResticRepository, bytes: number, signal: AbortSignal) {

@@ -153,7 +153,7 @@ export function createBackupRetention(deps: {
         return await backUp();
       } catch (full) {
         if (!isBackupStoreFull(full)) throw full;
-        report?.(-1, 'the backup store is full: removing expired backups');
+        report?.('the backup store is full: removing expired backups');
         const isFreed = await freeSpace(app, signal).catch((thrown: unknown) => {
           signal.throwIfAborted();
           throw withCleanupError(asCoveyError(full), asCoveyError(thrown));

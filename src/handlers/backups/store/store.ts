@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type Hours, hoursSchema } from '../../../app/hours.ts';
@@ -14,7 +14,7 @@ import {
 import type { Kv } from '../../../consul/kv.ts';
 import { parseInterval, parseRetention } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError, unlessInvalid } from '../../../lib/errors.ts';
-import { isDirectory } from '../../../lib/files.ts';
+import { isDirectory, withTemporaryDirectory } from '../../../lib/files.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { Vault } from '../../secrets/index.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
@@ -154,15 +154,12 @@ export function createBackupStore(deps: {
   /** Writes a small snapshot, which tests write access and tags the repository with the cluster. */
   async function testWrite(repository: Repository, cluster: string, signal: AbortSignal): Promise<void> {
     await mkdir(workDir, { recursive: true, mode: 0o700 });
-    const directory = await mkdtemp(join(workDir, 'try-'));
-    try {
+    return await withTemporaryDirectory(join(workDir, 'try-'), async (directory) => {
       await writeFile(join(directory, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
       const source = { directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
       const options = { signal, lockWaitMs: 0, isProbe: true };
       await restic.save(repository, { ...source, tags: [`${CLUSTER_TAG_PREFIX}${cluster}`] }, options);
-    } finally {
-      await rm(directory, { recursive: true, force: true });
-    }
+    });
   }
 
   /** Opens or creates the repository, and returns the ID that the cluster has in it. */

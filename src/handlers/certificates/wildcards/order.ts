@@ -1,11 +1,10 @@
 import { join } from 'node:path';
 import { isHostAllowed } from '../../../app/tenant/hosts.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { Config } from '../../../config/schema.ts';
-import type { Kv } from '../../../consul/kv.ts';
 import type { CopyCertificatesFromNode } from '../../../engine/actions/routes.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../../lib/output-block.ts';
 import { certificateDirectoryOf } from '../../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../../proxy/certificates/storage.ts';
@@ -30,16 +29,14 @@ import {
 } from './state.ts';
 import { challengeNameOf } from './zones.ts';
 
-export interface WildcardOrderDeps {
+export interface WildcardOrderDeps extends Pick<ClusterContext, 'logger' | 'kv'> {
   config: Pick<Config, 'node' | 'state' | 'acme'>;
-  kv: Kv;
   storage: Pick<CaddyStorage, 'isAccessible' | 'certificate' | 'store'>;
   fetchCertificates: CopyCertificatesFromNode;
   /** Returns the domains that a tenant may use now. */
   tenantDomains(tenant: string, signal: AbortSignal): Promise<readonly string[]>;
   /** Reloads Caddy's configuration, so that it serves the stored certificates. */
   reload(): void;
-  logger: Logger;
   now(): number;
   /** Replaces lego in tests. */
   order?: typeof orderWithLego;

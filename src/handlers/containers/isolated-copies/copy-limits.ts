@@ -1,10 +1,10 @@
 import { statfs } from 'node:fs/promises';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { formatSize } from '../../../lib/bytes.ts';
 import { formatDuration, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { diskUsageOf } from '../../tenants/index.ts';
@@ -20,11 +20,9 @@ const TENANT_TIMEOUT_MS = 30 * MINUTE_MS;
 const MIN_PAUSE_MS = 1_000;
 const PAUSE_FACTOR = 10;
 
-export interface CopyLimitDeps {
-  node: string;
+export interface CopyLimitDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   store: Pick<VolumeStore, 'root'>;
   engine: Engine;
-  logger: Pick<Logger, 'warn'>;
 }
 
 /** Errors: `refused` if storing `needed` bytes would leave too little space for the apps. */

@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { upstreamsOf } from '../../../app/definition/sites.ts';
+import { appModelOf } from '../../../app/model.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
@@ -132,7 +133,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     try {
       const onLine = (line: string) => report('start', redact(line));
       // The copy starts like the app, so that its time predicts the app's.
-      const hasSettings = Boolean(contents.record.settings);
+      const hasSettings = appModelOf(contents.record).managesTraffic;
       await startRelease(
         deps,
         { folder: releaseDir, project: COPY_PROJECT, hasSettings },
@@ -143,7 +144,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       const containers = await waitUntilUp(
         { engine, health },
         { project: COPY_PROJECT, sites, hasSettings },
-        { signal, report: (_, detail) => report('ask', detail) },
+        { signal, report: (detail) => report('ask', detail) },
         COPY_PROJECT,
       );
       const responses = await describeResponses(source, contents.record, { containers, sites }, signal);

@@ -1,13 +1,12 @@
 import { lockKey } from '../../../app/keys.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { describeLockHolder, type LockHolder, parseLockHolder } from '../../../consul/lock-holder.ts';
 import { nodesThatStartedApp, readJournal, startedStepsOf } from '../../../engine/journal.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 
-export interface RunAdmissionDeps {
-  node: string;
-  kv: Kv;
+export interface RunAdmissionDeps extends Pick<ClusterContext, 'node' | 'kv'> {
   /** Returns true if the app must not run here, because this node does not hold its lease. */
   forbids(app: string): boolean;
 }

@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { projectModelSchema } from '../../../app/settings/model.ts';
@@ -12,15 +13,16 @@ import type { ExecSession } from '../../../docker/exec.ts';
 import { startWhenThawed } from '../../../docker/exec-gate.ts';
 import { recordAppCall } from '../../../engine/operations/call-history.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
+import type { RunInput__Output } from '../../../generated/covey/v1/RunInput.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { resolveContainerNode } from '../app-containers.ts';
-import { forwardCommandInput } from '../command-input.ts';
+import { commandArgumentSchema, commandSettingFields, forwardCommandInput } from '../command-input.ts';
+import { readStartMessage, serviceNameSchema } from '../start-message.ts';
 import type { ActiveRuns } from './active-runs.ts';
 import { admitRun, assertLeaseHeld, type RunAdmissionDeps } from './admission.ts';
-import { type RunRequest, readRunStart } from './request.ts';
 import { provideServiceImage, type ServiceImage, type ServiceImageDeps } from './service-image.ts';
 import type { TemporaryContainer } from './temporary-containers.ts';
 
@@ -157,3 +159,26 @@ async function stoppedDependenciesHint(
   const command = ['covey', 'start', name, ...stopped].map(shellQuote).join(' ');
   return `Service ${service} depends on stopped services. If the command needs them, run \`${command}\` first.`;
 }
+
+const runSchema = z
+  .object({
+    app: z.string().min(1),
+    service: serviceNameSchema,
+    argv: z.array(commandArgumentSchema),
+    ...commandSettingFields,
+    entrypoint: z.array(commandArgumentSchema),
+    workdir: commandArgumentSchema.regex(/^(\/|$)/, 'must be an absolute path'),
+  })
+  // The service's own command could start a second database server on the same files.
+  .refine(({ argv, entrypoint }) => Boolean(argv[0] || entrypoint[0]), {
+    path: ['argv'],
+    message: 'must name a command',
+  });
+
+type RunRequest = z.output<typeof runSchema>;
+
+/**
+ * Reads and validates the first message, which specifies the command.
+ * @throws CoveyError `invalid`
+ */
+const readRunStart = (inputs: AsyncIterable<RunInput__Output>) => readStartMessage(inputs, runSchema, 'run');

@@ -11,7 +11,7 @@ import type { Engine } from '../../../docker/engine.ts';
 import { retainedImageRepository } from '../../../docker/images/image-name.ts';
 import type { TrackPull } from '../../../engine/actions/images.ts';
 import type { RegainImage } from '../../../engine/actions/start-release.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { CoveyError, serviceNotFoundError } from '../../../lib/errors.ts';
 
 export interface ServiceImageDeps {
   deployRoot: string;
@@ -92,9 +92,7 @@ function declaredImageOf(
     );
   const declared = images.get(service);
   if (declared) return declared;
-  throw new CoveyError('not-found', `${app} has no service ${service}.`, {
-    hint: `Choose one of these services: ${[...images.keys()].join(', ')}.`,
-  });
+  throw serviceNotFoundError(app, service, images.keys());
 }
 
 /** Checks that an inactive service needs no container or data that the release does not manage. */

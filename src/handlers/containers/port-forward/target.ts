@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { projectOf } from '../../../app/identity.ts';
 import { isManagedContainer } from '../../../app/plain-project.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecord, loadRecords } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
@@ -15,10 +16,7 @@ export const forwardTargetSchema = z.object({
 
 export type ForwardTarget = z.output<typeof forwardTargetSchema>;
 
-export interface ForwardTargetDeps {
-  node: string;
-  deployRoot: string;
-  kv: Kv;
+export interface ForwardTargetDeps extends Pick<ClusterContext, 'node' | 'kv' | 'deployRoot'> {
   engine: Pick<Engine, 'containers'>;
 }
 

@@ -5,7 +5,7 @@ import { requiredSecretFiles } from '../../../docker/compose/release-secrets.ts'
 import type { SecretFile } from '../../../docker/compose/secret-files.ts';
 import { createValueRedactor } from '../../../docker/compose/settings/redact.ts';
 import type { VariableStore } from '../../../docker/compose/settings/value-files.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { ignoreCode } from '../../../lib/errors.ts';
 import { pathExists, readIfExists } from '../../../lib/files.ts';
 
 export interface ReleaseRedactor {
@@ -34,12 +34,8 @@ export async function loadReleaseRedactor(
   async function readValue(file: SecretFile): Promise<string> {
     const content = await readIfExists(file.path);
     if (content !== undefined) return file.isVariable ? valueOfEnvFileLine(content) : content;
-    try {
-      return (await variables.readSecret({ app, owner, version: undefined }, file.name, signal)).toString();
-    } catch (thrown) {
-      if (asCoveyError(thrown).code === 'not-found') return '';
-      throw thrown;
-    }
+    const reading = variables.readSecret({ app, owner, version: undefined }, file.name, signal);
+    return (await reading.catch(ignoreCode('not-found')))?.toString() ?? '';
   }
 
   const files = model ? requiredSecretFiles(model) : [];

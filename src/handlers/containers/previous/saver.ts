@@ -3,11 +3,11 @@ import { basename } from 'node:path';
 import { projectOf } from '../../../app/identity.ts';
 import { isManagedContainer } from '../../../app/plain-project.ts';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import type { LogLine } from '../../../docker/log-lines.ts';
 import type { RemovalHook, RemovalTarget } from '../../../docker/removal-hook.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { appOfReleaseName } from '../../../lib/release-names.ts';
 import { sleep, yieldToEventLoop } from '../../../lib/sleep.ts';
 import { attributeContainer, type RemovingOperation } from './attribution.ts';
@@ -30,15 +30,13 @@ const LAUNCH_STEPS = ['start', 'script', 'beside', 'resume', 'restart'];
 /** The steps that replace the secret files before they recreate containers. */
 const SECRET_REFRESH_STEPS = ['resume', 'restart'];
 
-export interface LogSaverDeps extends RedactorDeps {
+export interface LogSaverDeps extends RedactorDeps, Pick<ClusterContext, 'logger' | 'deployRoot'> {
   engine: Pick<Engine, 'containers' | 'logLines'>;
   store: Pick<SavedLogStore, 'add'>;
-  deployRoot: string;
   /** Returns the app's record from this node's memory. */
   recordOf(app: string): AppRecord | undefined;
   /** Returns a container from this node's memory. */
   findContainer(id: string): Container | undefined;
-  logger: Pick<Logger, 'warn'>;
 }
 
 interface StepCall {

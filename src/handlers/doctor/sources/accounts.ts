@@ -1,5 +1,5 @@
 import { readFile, stat } from 'node:fs/promises';
-import { hasCode, readIfExists } from '../../../lib/files.ts';
+import { ifExists, readIfExists } from '../../../lib/files.ts';
 import type { AccountSource, PathPermissions, StoreMount } from '../checks/accounts.ts';
 import type { NodeCheckDeps } from './deps.ts';
 
@@ -37,12 +37,8 @@ export async function readStoreMount(root: string): Promise<StoreMount | undefin
 }
 
 async function readPermissions(path: string): Promise<PathPermissions | undefined> {
-  try {
-    return { path, mode: (await stat(path)).mode & 0o777 };
-  } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT')) return undefined;
-    throw thrown;
-  }
+  const stats = await ifExists(stat(path));
+  return stats && { path, mode: stats.mode & 0o777 };
 }
 
 /**

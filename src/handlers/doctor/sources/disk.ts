@@ -30,7 +30,7 @@ export function createStoreSource({
         await access(root, constants.W_OK);
         return true;
       } catch (thrown) {
-        if (hasCode(thrown, 'EROFS') || hasCode(thrown, 'EACCES')) return false;
+        if (hasCode(thrown, 'EROFS', 'EACCES')) return false;
         throw thrown;
       }
     },

@@ -1,7 +1,7 @@
 import { readdir, readlink } from 'node:fs/promises';
 import { type KernelListener, parseListeners } from '../../../docker/connections.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { hasCode, readIfExists } from '../../../lib/files.ts';
+import { ifExists, readIfExists } from '../../../lib/files.ts';
 import { withOutput } from '../../../lib/output-block.ts';
 import { haproxyDefaults } from '../../../render/haproxy/settings.ts';
 import { type PortOwner, type PortSource, parseSocketInodes } from '../checks/proxies.ts';
@@ -70,10 +70,5 @@ async function ownSockets(): Promise<ReadonlySet<string>> {
 
 /** Returns the target of a file descriptor's link, or '' if the descriptor has been closed. */
 async function descriptorTarget(link: string): Promise<string> {
-  try {
-    return await readlink(link);
-  } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT')) return '';
-    throw thrown;
-  }
+  return (await ifExists(readlink(link))) ?? '';
 }

@@ -11,7 +11,7 @@ import type { EngineContext } from '../../../engine/context.ts';
 import { runWithoutLock } from '../../../engine/operations/background-preparation.ts';
 import { type Check, combineAppFindings, errorFinding } from '../../../lib/check.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError, ignoreCode } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import {
   changeReplica,
@@ -71,11 +71,8 @@ export function replicaRebuildJobs(
     const keys = Array.from({ length: concurrency }, (_, slot) => `${REBUILD_LOCK_PREFIX}${slot}`);
     const holder = { node, operation: 'replica', requestId, since: new Date().toISOString() };
     for (const key of keys.filter((each) => !slots.some((slot) => slot.key === each && slot.session))) {
-      try {
-        return await deps.acquire(key, holder, { wait: false, signal });
-      } catch (thrown) {
-        if (asCoveyError(thrown).code !== 'locked') throw thrown;
-      }
+      const lock = await deps.acquire(key, holder, { wait: false, signal }).catch(ignoreCode('locked'));
+      if (lock) return lock;
     }
     return undefined;
   }

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { CoveyError } from '../../../lib/errors.ts';
 import { toByteString } from '../../../lib/file-copy/entries.ts';
 import { isValidFileName } from '../../../lib/file-copy/entry-rules.ts';
+import { parseCallRequest } from '../../containers/index.ts';
 
 const locationFields = {
   app: z.string().min(1, 'is required'),
@@ -40,22 +41,15 @@ const downloadSchema = z.object({ ...locationFields, followLink: z.boolean() });
 export type UploadRequest = z.output<typeof uploadSchema>;
 export type DownloadRequest = z.output<typeof downloadSchema>;
 
-function parseRequest<T>(schema: z.ZodType<T>, request: unknown): T {
-  const { success, data, error } = schema.safeParse(request);
-  if (success) return data;
-  const problems = error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
-  throw new CoveyError('invalid', `Invalid copy request: ${problems}.`);
-}
-
 /** @throws CoveyError `invalid` */
 export function parseUploadRequest(start: unknown): UploadRequest {
-  if (start) return parseRequest(uploadSchema, start);
+  if (start) return parseCallRequest(start, uploadSchema, 'copy');
   throw new CoveyError('invalid', 'The first message of a copy must contain the `start` field.');
 }
 
 /** @throws CoveyError `invalid` */
 export const parseDownloadRequest = (request: unknown): DownloadRequest =>
-  parseRequest(downloadSchema, request ?? {});
+  parseCallRequest(request ?? {}, downloadSchema, 'copy');
 
 /** Reads the first message of a stream, and returns it with the remaining ones. */
 export async function splitFirstMessage<T>(

@@ -3,11 +3,11 @@ import { posix } from 'node:path';
 import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
-import type { Kv } from '../../../consul/kv.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { CoveyError, serviceNotFoundError } from '../../../lib/errors.ts';
 import {
   type ExistingFile,
   inspectTreeFile,
@@ -30,10 +30,7 @@ import type { ContainerArchives } from './container-archives.ts';
 import { withDataFileVolumes } from './data-files.ts';
 import { type DeclaredMounts, mountContaining, mountsOfComposeModel, type ServiceMount } from './mounts.ts';
 
-export interface ServiceFileDeps {
-  node: string;
-  kv: Kv;
-  deployRoot: string;
+export interface ServiceFileDeps extends Pick<ClusterContext, 'node' | 'kv' | 'deployRoot'> {
   docker: Pick<Engine, 'containers' | 'localVolume'>;
   compose: Pick<Compose, 'config'>;
   store: Pick<VolumeStore, 'volumePath'>;
@@ -188,10 +185,7 @@ async function findService(
 function chooseService(app: string, services: readonly string[], requested: string): string {
   if (services.includes(requested)) return requested;
   const [only, second] = services;
-  if (requested !== '')
-    throw new CoveyError('not-found', `${app} has no service ${requested}.`, {
-      hint: `Choose one of these services: ${services.join(', ')}.`,
-    });
+  if (requested !== '') throw serviceNotFoundError(app, requested, services);
   if (only !== undefined && second === undefined) return only;
   throw new CoveyError('invalid', `${app} has several services: ${services.join(', ')}.`, {
     hint: `Name the service in the path, as in \`${app}:${only}:/PATH\`.`,

@@ -3,24 +3,22 @@ import { normaliseRepo } from '../../../app/identity.ts';
 import { isPreviewObsolete } from '../../../app/merge-requests.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { gitSourceOf } from '../../../app/settings/settings.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { recordedAppsIn } from '../../../cluster/view.ts';
 import type { Git } from '../../../git/git.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../../volumes/store.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
 import type { FollowWatcher } from '../follow-watcher.ts';
 
-export interface PreviewRemovalDeps {
-  node: string;
+export interface PreviewRemovalDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   git: Pick<Git, 'resolve'>;
   follows: Pick<FollowWatcher, 'get' | 'changes'>;
   destroy: RpcHandlers['Cluster']['Destroy'];
   store: Pick<VolumeStore, 'snapshots'>;
   /** Returns the reason why this node's clock is suspect, or null if nothing contradicts it. */
   checkClock(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
-  logger: Logger;
   times?: typeof TIMES_MS;
 }
 

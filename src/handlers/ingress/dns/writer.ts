@@ -1,10 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { DNS_STATE_PREFIX, DNS_ZONE_PREFIX } from '../../../app/keys.ts';
-import type { Kv } from '../../../consul/kv.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Faults } from '../../../lib/faults.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { backoffDelay } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
@@ -29,10 +28,7 @@ const MAX_ROUNDS = 4;
 /** The time for all nodes to check their proxies before the records are first written. */
 const FIRST_REPORTS_TIMEOUT_MS = 5_000;
 
-export interface ZoneWriterDeps {
-  node: string;
-  kv: Kv;
-  logger: Logger;
+export interface ZoneWriterDeps extends Pick<ClusterContext, 'node' | 'logger' | 'kv'> {
   faults: Faults;
   ingress: Pick<Ingress, 'nodes' | 'refresh'>;
   openProvider(settings: DnsZoneSettings, signal: AbortSignal): Promise<DnsProvider>;

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Kv } from '../../../consul/kv.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { backoffDelay, poll } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
@@ -24,10 +23,7 @@ export interface FloatingIpNode extends IngressNode {
   report: Fact<'floating'> | undefined;
 }
 
-export interface HolderDeps {
-  node: string;
-  kv: Kv;
-  logger: Logger;
+export interface HolderDeps extends Pick<ClusterContext, 'node' | 'logger' | 'kv'> {
   network: HostNetwork;
   confirmations: RoleConfirmations;
   nodes(): FloatingIpNode[];

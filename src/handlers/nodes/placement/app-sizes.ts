@@ -1,10 +1,10 @@
 import { balancedServicesOn } from '../../../app/definition/balanced.ts';
 import { projectOf } from '../../../app/identity.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Container } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import type { Fact } from '../../../observed/facts.ts';
 import type { FactPublisher } from '../../../observed/node-facts.ts';
 
@@ -13,14 +13,12 @@ const MAX_INTERVAL_MS = 60 * 60_000;
 /** A measurement is repeated after this multiple of its duration, which limits the load of `du`. */
 const PAUSE_FACTOR = 200;
 
-interface AppSizeDeps extends FactPublisher {
-  node: string;
+interface AppSizeDeps extends FactPublisher, Pick<ClusterContext, 'node' | 'logger'> {
   view: () => ClusterView | undefined;
   containers: () => readonly Container[];
   engine: Pick<Engine, 'usage'>;
   /** Returns the total size of the volumes in bytes. */
   dataSize: (volumes: readonly string[], signal: AbortSignal) => Promise<number>;
-  logger: Logger;
 }
 
 /** The last measurement of an app, made for generation `index` of its record. */

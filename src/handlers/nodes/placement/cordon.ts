@@ -2,7 +2,7 @@ import { CORDON_PREFIX } from '../../../app/keys.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { ifAvailable } from '../../../cluster/memory.ts';
 import { statusProblem } from '../../../cluster/status-reasons.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { CoveyError, nodeNotFoundError } from '../../../lib/errors.ts';
 import { poll } from '../../../lib/retry.ts';
 import { parseCordon } from '../../../placement/cordon.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
@@ -25,9 +25,7 @@ export function cordonHandler({
         hint: 'Use "cordoned", "drained" or "none".',
       });
     if (!(await members()).some(({ name, state }) => name === node && state !== 'left'))
-      throw new CoveyError('not-found', `There is no node ${node}.`, {
-        hint: 'Run `covey node list` to list the nodes.',
-      });
+      throw nodeNotFoundError(node);
     const key = `${CORDON_PREFIX}${node}`;
     const entry = await kv.get(key, { signal, consistent: true });
     const before = entry ? parseCordon(entry.value) : '';

@@ -3,22 +3,19 @@ import { composeSchema } from '../../../app/definition/compose.ts';
 import { type OutsideResource, outsideResourcesOf } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
 import { readPinnedModel } from '../../../docker/compose/release-files.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { isScoped } from '../../../docker/scoped-names.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import type { FactPublisher } from '../../../observed/node-facts.ts';
 
-interface OutsideUseDeps extends FactPublisher {
-  node: string;
-  deployRoot: string;
+interface OutsideUseDeps extends FactPublisher, Pick<ClusterContext, 'node' | 'logger' | 'deployRoot'> {
   /** The name of covey's volume driver. */
   driver: string;
   view: () => ClusterView | undefined;
   engine: Pick<Engine, 'bridgeNetworks' | 'volumes' | 'volumeDriver'>;
-  logger: Pick<Logger, 'warn'>;
 }
 
 /**

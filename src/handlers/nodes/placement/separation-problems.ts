@@ -1,3 +1,4 @@
+import { appModelOf } from '../../../app/model.ts';
 import { sharingAppsOf } from '../../../cluster/placement/sharing-apps.ts';
 import { statusProblem } from '../../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../../generated/covey/v1/NodeStatus.ts';
@@ -19,7 +20,9 @@ export const separationProblemSource: ProblemSource = ({ apps, nodes }) => {
   const running = sharingAppsOf({ apps, nodes })
     .filter(({ master }) => reachable.has(master))
     .map((app) => ({ ...app, slave: reachable.has(app.slave) ? app.slave : '' }));
-  const withSettings = new Set(apps.flatMap(({ name, record }) => (record.settings ? [name] : [])));
+  const withSettings = new Set(
+    apps.flatMap(({ name, record }) => (appModelOf(record).isPlacedByCovey ? [name] : [])),
+  );
   const problems = sharingGroups(running).flatMap((group) => {
     const anchor = anchorOf(group, nodes);
     return group.flatMap((app) => (anchor ? problemsOf(app, { anchor, group, withSettings }) : []));

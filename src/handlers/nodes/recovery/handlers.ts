@@ -1,18 +1,23 @@
 import { randomUUID } from 'node:crypto';
+import { additionalNodes } from '../../../app/definition/balanced.ts';
+import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { APP_PREFIX } from '../../../app/keys.ts';
-import type { ClusterView } from '../../../cluster/view.ts';
+import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import { isAppStopped } from '../../../app/stopped.ts';
+import type { ClusterView, RecordedApp, ViewedApp } from '../../../cluster/view.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { ConsulClient } from '../../../consul/client.ts';
 import { createKv } from '../../../consul/kv.ts';
 import { hasLeader, raftPeers } from '../../../consul/raft.ts';
+import type { RecoveredApp__Output as RecoveredApp } from '../../../generated/covey/v1/RecoveredApp.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { retry } from '../../../lib/retry.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { peerMethods } from '../../../rpc/proto.ts';
 import { isMachineReachable } from '../../../rpc/reachability.ts';
 import { recoveryBackupDirectory } from '../consul-agent.ts';
-import { describeRecoveredApp } from './app-effects.ts';
 import type { NodeRecovery } from './node-recovery.ts';
 import {
   includesNode,
@@ -121,23 +126,13 @@ async function requestAdoption(
 }
 
 async function waitForConsistentRead(consul: ConsulClient, signal: AbortSignal): Promise<void> {
-  const deadline = performance.now() + ELECTION_TIMEOUT_MS;
-  for (;;) {
-    try {
-      await createKv(consul).list(APP_PREFIX, { consistent: true, signal });
-      return;
-    } catch (thrown) {
-      if (performance.now() > deadline)
-        throw new CoveyError(
-          'timeout',
-          `Consul does not work yet after the recovery: ${asCoveyError(thrown).message}`,
-          {
-            cause: thrown,
-            hint: RESUME_HINT,
-          },
-        );
-    }
-    await sleepOrThrow(ELECTION_POLL_MS, signal);
+  const read = () => createKv(consul).list(APP_PREFIX, { consistent: true, signal });
+  try {
+    await retry(read, { intervalMs: ELECTION_POLL_MS, timeoutMs: ELECTION_TIMEOUT_MS }, signal);
+  } catch (cause) {
+    signal.throwIfAborted();
+    const message = `Consul does not work yet after the recovery: ${asCoveyError(cause).message}`;
+    throw new CoveyError('timeout', message, { cause, hint: RESUME_HINT });
   }
 }
 
@@ -174,5 +169,62 @@ export function recoveryPeerHandlers(
       await recovery.adopt(record, includesNode(record.voters, node) ? 'recover' : 'join');
       return {};
     },
+  };
+}
+
+/** Describes what a recovery with these survivors means for an app, and the next step. */
+export function describeRecoveredApp(app: ViewedApp, survivors: readonly string[]): RecoveredApp {
+  if (!('record' in app))
+    return {
+      app: app.name,
+      state: 'unknown',
+      effect: 'Its record is unreadable.',
+      fix: 'Run `covey status`.',
+    };
+  const described = survivors.includes(app.record.master)
+    ? withMaster(app, survivors)
+    : withoutMaster(app, survivors);
+  const missing = additionalNodes(app.record).filter((node) => !survivors.includes(node));
+  const services = missing.length > 0 ? ` Its services on ${missing.join(', ')} are lost.` : '';
+  return { app: app.name, ...described, effect: `${described.effect}${services}` };
+}
+
+type Description = Omit<RecoveredApp, 'app'>;
+
+function withMaster({ name, record }: RecordedApp, survivors: readonly string[]): Description {
+  const { master, slave } = record;
+  const isSlaveLost = slave !== null && !survivors.includes(slave);
+  // Without a majority, only the slave can confirm the lease that the app needs.
+  const running =
+    isSlaveLost && automaticFailoverOf(record)
+      ? `Is down until the recovery, and then starts again automatically on ${master}.`
+      : `Keeps running on ${master}.`;
+  const effect = isAppStopped(record) ? `Stays stopped on ${master}.` : running;
+  if (!isSlaveLost) return { state: 'intact', effect, fix: '' };
+  return {
+    state: 'replica-lost',
+    effect: `${effect} Its replica on ${slave} is lost.`,
+    fix: `Unless covey rebuilds it, add a new replica with \`covey move ${shellQuote(name)} --to ${master} --replica NODE\`.`,
+  };
+}
+
+function withoutMaster({ name, record }: RecordedApp, survivors: readonly string[]): Description {
+  const { master, slave } = record;
+  const app = shellQuote(name);
+  if (slave !== null && survivors.includes(slave))
+    return {
+      state: 'needs-failover',
+      effect: `Stays down, because its master ${master} is lost. A failover loses the writes since the last replication.`,
+      fix: `Fail over with \`covey failover now ${app}\`.`,
+    };
+  const lost = `Stays down, because its master ${master} is lost and it has no surviving slave.`;
+  const restore =
+    snapshottedVolumes(record).length > 0
+      ? 'restore it from a backup (docs/guides/backups.md, "Restore from a backup")'
+      : 'deploy it again';
+  return {
+    state: 'no-replica',
+    effect: lost,
+    fix: `If ${master} can be repaired, run \`covey cluster rejoin\` there. Otherwise run \`covey app destroy ${app} --lost\` and ${restore}.`,
   };
 }

@@ -1,3 +1,4 @@
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { ReportedPeer } from '../../../cluster/node-support.ts';
 import type { ConsulClient } from '../../../consul/client.ts';
 import type { ConsulMembers, Member } from '../../../consul/members.ts';
@@ -9,11 +10,9 @@ import {
   raftServers,
   removeRaftServer,
 } from '../../../consul/raft.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { poll } from '../../../lib/retry.ts';
 import { CONSUL_ROLE_CAPABILITY } from '../../../observed/facts.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import type { PeerClients } from '../../../rpc/peer-client.ts';
 import type { ConsulAgent } from '../consul-agent.ts';
 import { writeJoinConfig } from '../consul-bootstrap.ts';
 import { planVoterChange, type VoterCandidate, type VoterChange, type VoterDelays } from './plan.ts';
@@ -25,17 +24,14 @@ const FAILED_NODE_PAUSE_MS = 30 * 60_000;
 /** Longer than Consul needs to detect a failure and to give a new server its vote. */
 export const VOTER_STABLE_AFTER_MS = 30_000;
 
-interface VoterManagerDeps {
-  node: string;
+interface VoterManagerDeps extends Pick<ClusterContext, 'node' | 'logger' | 'peer'> {
   consul: ConsulClient;
   members: Pick<ConsulMembers, 'list'>;
   /** Returns the members from this node's memory. */
   cachedMembers: () => readonly Member[] | undefined;
   reports: (members: readonly Member[]) => ReportedPeer[];
   agent: Pick<ConsulAgent, 'id'>;
-  peer: PeerClients;
   delays: VoterDelays;
-  logger: Logger;
 }
 
 /** Returns true if some nodes are not voters, or will not stay voters. */

@@ -1,4 +1,6 @@
+import { appModelOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
 import { releaseDirsInUse } from '../../../docker/compose/kept-mounts.ts';
 import type { Engine } from '../../../docker/engine.ts';
@@ -20,9 +22,7 @@ import type { Feature } from '../../feature.ts';
 /** This leaves time for the grace periods of containers that are stopped. */
 const DOCKER_TIMEOUT_MS = 10 * 60_000;
 
-interface CopierDeps {
-  node: string;
-  deployRoot: string;
+interface CopierDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
   view: () => ClusterView | undefined;
   engine: Pick<Engine, 'containers' | 'stopContainer'>;
   store: Pick<VolumeStore, 'volumePath'>;
@@ -51,7 +51,9 @@ export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
   function masteredApps(): RecordedApp[] {
     const current = view();
     return current
-      ? recordedAppsIn(current).filter(({ record }) => record.master === node && record.settings)
+      ? recordedAppsIn(current).filter(
+          ({ record }) => record.master === node && appModelOf(record).inspectsData,
+        )
       : [];
   }
 

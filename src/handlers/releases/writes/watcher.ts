@@ -2,13 +2,13 @@ import { readdir } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
 import type { ReleaseWrites } from '../../../app/release-writes.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../../cluster/view.ts';
 import { WRITTEN_DIRECTORY } from '../../../docker/release-cleanup.ts';
 import { findReleaseWrites, hasSavedData } from '../../../docker/release-writes.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import { createLogFilter } from '../../../lib/log-filter.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { appOfReleaseName } from '../../../lib/release-names.ts';
 import type { Fact } from '../../../observed/facts.ts';
 import type { FactPublisher } from '../../../observed/node-facts.ts';
@@ -19,13 +19,10 @@ const MAX_PAUSE_MS = 5 * 60_000;
 /** The mounts of a release do not change, but Docker creates a missing directory at the start. */
 const PAUSE_WITHOUT_MOUNTS_MS = 60_000;
 
-interface WatcherDeps extends FactPublisher {
-  node: string;
-  deployRoot: string;
+interface WatcherDeps extends FactPublisher, Pick<ClusterContext, 'node' | 'logger' | 'deployRoot'> {
   view: () => ClusterView | undefined;
   /** Returns the data files of an app whose current content is not in their volumes. */
   uncopiedFiles: (app: string) => readonly string[];
-  logger: Pick<Logger, 'warn'>;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { userSettingsOf } from '../../../app/model.ts';
 import { assertServesSite, type ProtectionRule, parseProtectedSite } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
@@ -26,8 +27,7 @@ export async function previewProtection(
   requested: Pick<PreviewRequest, 'access' | 'password'>,
   { original, existing }: { original: NamedRecord; existing: NamedRecord | undefined },
 ): Promise<ProtectionRule[] | undefined> {
-  const { settings, protection } = original.record;
-  const isPrivateByDefault = (settings && !settings.data_only) || protection?.length;
+  const isPrivateByDefault = userSettingsOf(original.record) || original.record.protection?.length;
   const access = requested.access || (isPrivateByDefault ? 'sign-in' : 'public');
   const rule = await requestedProtectionRule(EVERY_SITE, { ...requested, access });
   const rules = existing && !requested.access ? undefined : rule ? [rule] : [];

@@ -3,18 +3,15 @@ import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory, type NamedRecord } from '../../../app/record.ts';
 import { exposedSitesProblem, siteLabelsOfRelease } from '../../../app/settings/routes/labels/exposed.ts';
 import type { SiteLabel } from '../../../app/settings/summary.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { type AppFinding, type Check, combineAppFindings, errorFinding } from '../../../lib/check.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 
-interface ExposedSitesDeps {
-  node: string;
-  deployRoot: string;
+interface ExposedSitesDeps extends Pick<ClusterContext, 'node' | 'logger' | 'deployRoot'> {
   compose: Pick<Compose, 'config'>;
   view: () => ClusterView | undefined;
-  logger: Logger;
 }
 
 /** A check may take 5 s. Releases that need longer are read in the background, for the next run. */

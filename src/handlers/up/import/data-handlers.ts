@@ -6,7 +6,10 @@ import { readJournal } from '../../../engine/journal.ts';
 import { recordAppCall } from '../../../engine/operations/call-history.ts';
 import { assertMasterAlive } from '../../../engine/operations/placement.ts';
 import type { ImportDataInput__Output as ImportDataInput } from '../../../generated/covey/v1/ImportDataInput.ts';
+import { NODE_ARCHITECTURE } from '../../../lib/architecture.ts';
+import { streamCommandOutput } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { DATA_COPY_PROGRAMS, PROGRAM_ARCHIVE_SCRIPT } from '../../../lib/program-archive.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { createFreeSpaceCheck, repeatCheck } from '../../../volumes/free-space.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
@@ -171,3 +174,21 @@ const idleError = ({ volume }: DataStart) =>
   new CoveyError('timeout', `The copy into volume ${volume} has had no traffic for 30 minutes.`, {
     hint: 'Run the command again to resume the import.',
   });
+
+/** Handles `ImportTools`, which lends this peer's rsync to an old host that has none. */
+export const importToolsHandler: RpcHandlers['Cluster']['ImportTools'] = async function* (
+  { architecture },
+  { signal },
+) {
+  if (architecture !== NODE_ARCHITECTURE)
+    throw new CoveyError(
+      'refused',
+      `The old host has no usable rsync, and cannot run the cluster's, which is for ${NODE_ARCHITECTURE}.`,
+      {
+        hint: 'Install rsync 3.1 or later and GNU find on the old host, for example with `apt install rsync`. Then run the command again to resume.',
+      },
+    );
+  const args = ['-c', PROGRAM_ARCHIVE_SCRIPT, 'sh', ...DATA_COPY_PROGRAMS];
+  for await (const data of streamCommandOutput('sh', args, { signal, label: 'Archiving rsync' }))
+    yield { data };
+};

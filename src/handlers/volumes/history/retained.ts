@@ -1,6 +1,7 @@
 import { referencedVolumes } from '../../../app/claims.ts';
 import { retentionOn } from '../../../app/definition/schedules.ts';
 import { projectOf } from '../../../app/identity.ts';
+import { appModelOf } from '../../../app/model.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { type PastRelease, snapshotsOfReleases } from '../../../app/releases.ts';
 import { volumesWithReplicas } from '../../../engine/planner/replica.ts';
@@ -16,7 +17,7 @@ import {
   parseSnapshotName,
   type SnapshotName,
 } from '../../../volumes/snapshot-name.ts';
-import { setRetentionOn, usesSnapshotSets } from '../sets/members.ts';
+import { setRetentionOn } from '../sets/members.ts';
 
 /** An app, and what else determines which of its snapshots are retained. */
 export interface HistoryOwner extends NamedRecord {
@@ -98,7 +99,7 @@ export function selectSnapshotsToFetch(
   const { record } = app;
   const local = parseSnapshotNames(own);
   const ownNames = new Set(own);
-  const setVolumes = usesSnapshotSets(record) ? volumesWithReplicas(record) : [];
+  const setVolumes = appModelOf(record).usesSnapshotSets ? volumesWithReplicas(record) : [];
   const newestSet = newestCompleteSet(local, setVolumes);
 
   return [...Map.groupBy(history, ({ volume }) => volume)].flatMap(([volume, series]) => {

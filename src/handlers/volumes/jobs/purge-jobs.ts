@@ -1,6 +1,7 @@
 import { retentionOn, snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { APP_PREFIX, JOURNAL_PREFIX } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { loadRollbackSnapshots } from '../../../cluster/releases.ts';
 import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../../cluster/view.ts';
 import type { Kv } from '../../../consul/kv.ts';
@@ -11,12 +12,10 @@ import type { PurgeRequest, Purger, PurgeTimes } from '../../../volumes/purge.ts
 import type { JobKind, ScheduledJob } from '../../job.ts';
 import { setRetentionOn } from '../sets/members.ts';
 
-export interface PurgeJobDeps {
-  node: string;
+export interface PurgeJobDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   times: PurgeTimes;
   kv: Pick<Kv, 'get'>;
   purger: Pick<Purger, 'purge' | 'sweep'>;
-  logger: Logger;
   /** The interval between two purges of a volume, in milliseconds. Tests override it. */
   every?: number;
 }

@@ -1,23 +1,23 @@
 import { randomUUID } from 'node:crypto';
+import { appModelOf } from '../../../app/model.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../../cluster/view.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
 import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
-import { groupsToReplicate, type ReplicationGroup, usesSnapshotSets } from '../sets/members.ts';
+import { groupsToReplicate, type ReplicationGroup } from '../sets/members.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
 import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 import type { IdleReplicas } from './idle-replicas.ts';
 import type { ChooseSnapshots, SnapshotsToSend } from './snapshots-to-send.ts';
 
-export interface ReplicationJobDeps {
-  node: string;
+export interface ReplicationJobDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   gate: ReplicationGate;
   store: Pick<VolumeStore, 'newest'>;
   sets: Pick<SnapshotSets, 'createdVolumes'>;
@@ -26,7 +26,6 @@ export interface ReplicationJobDeps {
   handOff: SendVolumeToNode;
   /** If absent, every round contacts the slave. */
   idle?: IdleReplicas;
-  logger: Logger;
 }
 
 /** More parallel transfers would only slow each other down. */
@@ -196,7 +195,8 @@ export function replicationPermissionJobs({ node, gate }: { node: string; gate: 
     jobs: (view) =>
       recordedAppsIn(view)
         .filter(
-          ({ record }) => record.master === node && !usesSnapshotSets(record) && automaticFailoverOf(record),
+          ({ record }) =>
+            record.master === node && !appModelOf(record).usesSnapshotSets && automaticFailoverOf(record),
         )
         .filter(({ name }) => !gate.isSettled(name))
         .map(({ name: app }) => ({

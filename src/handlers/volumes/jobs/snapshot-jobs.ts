@@ -1,6 +1,6 @@
 import { snapshotIntervalMs, volumesWrittenOn } from '../../../app/definition/schedules.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { isReplicationSnapshot } from '../../../volumes/sets.ts';
 import { newestSnapshotOf } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
@@ -19,14 +19,12 @@ interface VolumeToSnapshot {
   set?: readonly string[];
 }
 
-export interface SnapshotJobDeps {
-  node: string;
+export interface SnapshotJobDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   store: Pick<VolumeStore, 'snapshots'>;
   /** Returns the new snapshot's name, or null if the volume is unchanged since the newest one. */
   snapshot: (volume: string, signal: AbortSignal) => Promise<string | null>;
   /** If absent, each volume is snapshotted alone. */
   sets?: Pick<SnapshotSets, 'create' | 'createdVolumes' | 'findCurrent'>;
-  logger: Logger;
 }
 
 const MAX_RETRY_MS = 60_000;

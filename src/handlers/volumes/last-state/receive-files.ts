@@ -13,7 +13,7 @@ import type { VolumeStore } from '../../../volumes/store.ts';
 import { disableCopyOnWrite } from '../../../volumes/transfer/copy-on-write.ts';
 import type { VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { createTransferLink, type TransferLink } from '../../../volumes/transfer/link.ts';
-import type { VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
+import { assertVolumeSender, type VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
 import { openSnapshotStaging } from '../../../volumes/transfer/staging.ts';
 import { exchangeWithRsync } from './rsync-exchange.ts';
 
@@ -35,11 +35,7 @@ export function createLiveFilesReceiver(deps: LiveFilesReceiverDeps) {
   return async (socket: Duplex, caller: { name: string; role: string }, signal: AbortSignal) => {
     const link = createTransferLink(socket, { other: caller.name, signal });
     try {
-      if (caller.role !== 'peer') {
-        throw new CoveyError('denied', `${caller.name} (${caller.role}) is not allowed to send volumes.`, {
-          hint: 'Use a certificate with the role peer.',
-        });
-      }
+      assertVolumeSender(caller);
       const { app, operation, volumes, after } = await link.receive('files');
       const checkAdmission = async () => {
         for (const { volume } of volumes)
@@ -63,9 +59,7 @@ export function createLiveFilesReceiver(deps: LiveFilesReceiverDeps) {
       await link.close();
       return { snapshots };
     } catch (thrown) {
-      const error = asCoveyError(thrown);
-      await link.fail(error);
-      throw error;
+      throw await link.fail(thrown);
     }
   };
 }
@@ -119,7 +113,7 @@ async function isFileWithoutLinks(file: Buffer): Promise<boolean> {
   try {
     return (await realpath(file, 'buffer')).equals(file) && (await lstat(file)).isFile();
   } catch (thrown) {
-    if (['ENOENT', 'ENOTDIR', 'ELOOP'].some((code) => hasCode(thrown, code))) return false;
+    if (hasCode(thrown, 'ENOENT', 'ENOTDIR', 'ELOOP')) return false;
     throw thrown;
   }
 }

@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import { runCommand } from '../../../lib/command.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
 import { RSYNC_SENDER_ARGUMENTS } from '../../../lib/rsync.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { usesCopyOnWrite } from '../../../volumes/transfer/copy-on-write.ts';
@@ -48,9 +47,7 @@ export async function sendLiveFiles(
     await link.close();
     return snapshots;
   } catch (thrown) {
-    const error = asCoveyError(thrown);
-    await link.fail(error);
-    throw error;
+    throw await link.fail(thrown);
   }
 }
 

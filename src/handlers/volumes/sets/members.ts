@@ -1,14 +1,12 @@
 import { replicationIntervalMs, retentionOn, snapshotIntervalMs } from '../../../app/definition/schedules.ts';
+import { appModelOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { SetRetention } from '../../../volumes/retention.ts';
 
-/** Whether the app's volumes are snapshotted together. Otherwise, each is a group of one. */
-export const usesSnapshotSets = (record: AppRecord): boolean => Boolean(record.settings);
-
 /** Returns the volumes that are snapshotted together. */
 export const setVolumesOf = (record: AppRecord): readonly string[] =>
-  usesSnapshotSets(record) ? record.volumes : [];
+  appModelOf(record).usesSnapshotSets ? record.volumes : [];
 
 /** Returns the volumes that are replicated together. */
 const replicatedSetVolumesOf = (record: AppRecord): string[] =>
@@ -23,7 +21,7 @@ export const periodicSetVolumesOf = (record: AppRecord): string[] =>
 /** Returns the record of an app whose volumes are snapshotted together, or undefined. */
 export function setRecordIn(view: ClusterView | undefined, app: string): AppRecord | undefined {
   const found = view?.apps.find(({ name }) => name === app);
-  return found && 'record' in found && usesSnapshotSets(found.record) ? found.record : undefined;
+  return found && 'record' in found && appModelOf(found.record).usesSnapshotSets ? found.record : undefined;
 }
 
 /** Returns the volumes of which a failover of the app needs one complete set. */
@@ -48,7 +46,7 @@ export interface ReplicationGroup {
 export function groupsToReplicate(node: string, view: ClusterView): ReplicationGroup[] {
   return recordedAppsIn(view).flatMap(({ name: app, index, record }) => {
     const to = record.slave;
-    const isSet = usesSnapshotSets(record);
+    const isSet = appModelOf(record).usesSnapshotSets;
     const replicated = record.volumes.filter((volume) => replicationIntervalMs(record, volume) > 0);
     if (record.master !== node || to === null || to === node || replicated.length === 0) return [];
     // A failover must not find a replica with only a part of the imported data.

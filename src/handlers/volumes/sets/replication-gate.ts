@@ -1,5 +1,6 @@
 import { APP_PREFIX, lockKey } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { Fences } from '../../../engine/guards/fences.ts';
 import { type JournalEntry, readJournal, startedStepsOf, unfinishedSteps } from '../../../engine/journal.ts';
@@ -42,9 +43,7 @@ export interface ReplicationGate {
   needsNoConsul(app: string): boolean;
 }
 
-interface ReplicationGateDeps {
-  node: string;
-  kv: Pick<Kv, 'get'>;
+interface ReplicationGateDeps extends Pick<ClusterContext, 'node' | 'kv'> {
   fences: Pick<Fences, 'passCount'>;
   lease: Pick<LeaseKeeper, 'covers' | 'forbids'>;
   /** See `Memory.consulHasLeader`. */

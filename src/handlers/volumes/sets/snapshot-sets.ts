@@ -1,4 +1,5 @@
 import { projectOf } from '../../../app/identity.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
 import type { ClusterView } from '../../../cluster/view.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { holdExecStarts } from '../../../docker/exec-gate.ts';
@@ -6,7 +7,6 @@ import type { ContainerFreezer } from '../../../docker/freezer.ts';
 import type { SnapshotSetSteps } from '../../../engine/actions/snapshots.ts';
 import { type Check, combineFindings, errorFinding, okFinding } from '../../../lib/check.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
@@ -32,14 +32,12 @@ export interface SnapshotSets extends SnapshotSetSteps {
   check: Check;
 }
 
-interface SnapshotSetDeps {
-  node: string;
+interface SnapshotSetDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   view: () => ClusterView | undefined;
   store: VolumeStore;
   engine: Pick<Engine, 'containers'>;
   freezer: ContainerFreezer;
   onFreeze?: (app: string, frozenMs: number) => void;
-  logger: Pick<Logger, 'warn' | 'debug'>;
 }
 
 /** A single slow snapshot is only logged, so that the status does not flap. */
@@ -93,8 +91,7 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     const around = found.writers.length > 0 ? frozen : undefined;
     const snapshots = await store.snapshotSet(volumes, { signal, isForReplication, around });
     recordFreeze(app, problem);
-    if (problem !== null)
-      report?.(-1, `The snapshots may not be from the same instant. ${singleLine(problem)}`);
+    if (problem !== null) report?.(`The snapshots may not be from the same instant. ${singleLine(problem)}`);
     return snapshots;
   };
 

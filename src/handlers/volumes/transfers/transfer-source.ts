@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import type { Caller } from '../../../rpc/handler.ts';
 import { createTransferLink, type TransferLink } from '../../../volumes/transfer/link.ts';
 
@@ -32,9 +32,7 @@ export function createTransferSource(
       await link.close();
       return { bytes };
     } catch (thrown) {
-      const error = asCoveyError(thrown);
-      await link.fail(error);
-      throw error;
+      throw await link.fail(thrown);
     }
   };
 }

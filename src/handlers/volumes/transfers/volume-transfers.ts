@@ -86,7 +86,7 @@ export async function startVolumeTransfers(deps: {
           to,
           signal,
           onProgress: (progress) =>
-            report(transferPercent(progress), `${volume}: ${describeTransferProgress(progress)}`),
+            report(`${volume}: ${describeTransferProgress(progress)}`, transferPercent(progress)),
         });
       // The transfers of a volume to a node run one at a time. A concurrent one would resend the data
       // that the first is still sending in parts.

@@ -58,7 +58,7 @@ async function startDrain(way: Way, timeoutMs: number) {
     cutover: { hold: 30_000, drain: timeoutMs },
   } as unknown as StepFakes;
   const { project } = app;
-  const report = (_: number, detail: string) => void reported.push(detail);
+  const report = (detail: string) => void reported.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const wait = async () => {
     const step = WAYS[way];

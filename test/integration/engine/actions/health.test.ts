@@ -27,7 +27,7 @@ function startWaiting(
   const reported: string[] = [];
   const sites = [{ container: name, port: PORT, http }];
   const deps = { engine, health: { timeout, steady: 3_600_000 } };
-  const report = (_: number, detail: string) => void reported.push(detail);
+  const report = (detail: string) => void reported.push(detail);
   return {
     reported,
     up: waitUntilUp(deps, { project, sites, hangTimeoutMs }, { signal, report }, NETWORK),

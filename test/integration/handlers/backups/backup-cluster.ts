@@ -15,7 +15,7 @@ import {
   createBackupContents,
 } from '../../../../src/handlers/backups/contents/contents.ts';
 import { backupHandler } from '../../../../src/handlers/backups/create-backup.ts';
-import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/node-handlers.ts';
+import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/feature.ts';
 import { createRestic } from '../../../../src/handlers/backups/restic/restic.ts';
 import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
 import { createBackupStore } from '../../../../src/handlers/backups/store/store.ts';

@@ -4,7 +4,7 @@ import {
   loadBackupHandler,
   saveBackupHandler,
   tryBackupHandler,
-} from '../../../../src/handlers/backups/node-handlers.ts';
+} from '../../../../src/handlers/backups/feature.ts';
 import { remoteBackups } from '../../../../src/handlers/backups/remote.ts';
 import type { VerifyBackupCopy } from '../../../../src/handlers/backups/verification/verification-state.ts';
 import { readCopyEvents } from '../../../../src/handlers/containers/isolated-copies/copy-progress.ts';
@@ -24,7 +24,7 @@ let peer: PeerClients;
 /** A fake node that saves and loads backups immediately. The backup "gone" does not exist. */
 const localContents = {
   save: async ({ app, snapshots, at }, { report }) => {
-    report(50, '1 MB read');
+    report('1 MB read', 50);
     return {
       app,
       id: 'a',
@@ -70,7 +70,7 @@ afterAll(async () => {
 
 it('saves a backup on another node and relays its progress', async () => {
   const progress: string[] = [];
-  const report = (percent: number, detail: string) => void progress.push(`${percent} ${detail}`);
+  const report = (detail: string, percent = -1) => void progress.push(`${percent} ${detail}`);
   const saved = await contents.save(
     { app: 'shop', snapshots: ['db@1'], at: 1_700_000_000_123 },
     { signal, report },

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { loadConfig } from '../../../../src/config/load.ts';
 import type { KvEntry } from '../../../../src/consul/kv.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import {
@@ -18,6 +17,7 @@ import { initCa, issueCertificate } from '../../../../src/rpc/ca.ts';
 import { connectToPeer } from '../../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
 import { type LiveTls, openLiveTls } from '../../../../src/rpc/tls.ts';
+import { loadConfig } from '../../../support/config.ts';
 import { createCleanup, logger, startServer } from '../../peer/support.ts';
 
 const DAY_MS = 24 * 3_600_000;

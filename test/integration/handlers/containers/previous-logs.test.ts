@@ -13,7 +13,7 @@ import type { PreviousLogsRequest } from '../../../../src/generated/covey/v1/Pre
 import {
   readSavedLogHandler,
   savedLogsHandler,
-} from '../../../../src/handlers/containers/previous/node-handlers.ts';
+} from '../../../../src/handlers/containers/previous/node-saved-logs.ts';
 import { previousLogsHandler } from '../../../../src/handlers/containers/previous/previous-logs.ts';
 import { createLogSaver } from '../../../../src/handlers/containers/previous/saver.ts';
 import { openSavedLogStore } from '../../../../src/handlers/containers/previous/store.ts';

@@ -2,7 +2,6 @@ import { chmod, mkdir, mkdtemp, readFile, rm, rmdir, utimes, writeFile } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { loadConfig } from '../../../../src/config/load.ts';
 import { createConsulClient } from '../../../../src/consul/client.ts';
 import { createConsulMembers, type Member } from '../../../../src/consul/members.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
@@ -19,6 +18,7 @@ import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { createVolumeDriver, serveVolumeDriver } from '../../../../src/volumes/driver.ts';
 import { openVolumeStore } from '../../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../../support/btrfs.ts';
+import { loadConfig } from '../../../support/config.ts';
 import { startConsul, type TestConsul } from '../../../support/consul.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../../peer/support.ts';
 import { type Node, startNode } from '../../proxy/support.ts';

@@ -49,7 +49,7 @@ async function startNode(name: string, store: Store): Promise<ImageNode> {
     fetchImages: (from, names, { signal = new AbortController().signal, progress = [] } = {}) =>
       clientTransfers.take(from, names, {
         signal,
-        report: (percent, line) => progress.push(`${percent} ${line}`),
+        report: (line, percent = -1) => progress.push(`${percent} ${line}`),
       }),
     stop: async () => {
       await clientTransfers.close();

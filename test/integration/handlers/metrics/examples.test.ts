@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { parser } from '@prometheus-io/lezer-promql';
 import { load } from 'js-yaml';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { loadConfig } from '../../../../src/config/load.ts';
 import { OPERATION_KINDS } from '../../../../src/engine/operations/log.ts';
 import { parseInterval } from '../../../../src/lib/durations.ts';
+import { loadConfig } from '../../../support/config.ts';
 import { cleanup, startMetricsServer } from './servers.ts';
 
 const read = (name: string) =>

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFailed, onTestFinished, vi } from 'vitest';
-import { loadConfig } from '../../../../src/config/load.ts';
 import { createKv } from '../../../../src/consul/kv.ts';
 import { createConsulMembers } from '../../../../src/consul/members.ts';
 import { raftServers } from '../../../../src/consul/raft.ts';
@@ -24,6 +23,7 @@ import { openNodeRecovery } from '../../../../src/handlers/nodes/recovery/node-r
 import { relayLeaseHandler } from '../../../../src/handlers/nodes/voters/lease-relay.ts';
 import { setConsulRoleHandler } from '../../../../src/handlers/nodes/voters/manager.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
+import { loadConfig } from '../../../support/config.ts';
 import { freePort } from '../../../support/free-port.ts';
 import { createNodeConsulProcess } from '../../../support/node-consul.ts';
 import { createCertificates, handlersWith, startServer } from '../../peer/support.ts';

@@ -90,7 +90,7 @@ async function expectSetsToAgree(cgroups: string, rounds: number): Promise<void>
   const reports: string[] = [];
   for (let round = 0; round < rounds; round++) {
     await expectWriting();
-    const set = await sets.create(APP, VOLUMES, { signal, report: (_, text) => reports.push(text) });
+    const set = await sets.create(APP, VOLUMES, { signal, report: (text) => reports.push(text) });
     const [a = 0, b = 0] = await Promise.all(
       VOLUMES.map((each) => counterIn(store.snapshotPath(set[each] ?? ''))),
     );

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { NodeGossip } from '../../../../src/cluster/node-gossip.ts';
 import type { ConsulMembers, Member } from '../../../../src/consul/members.ts';
-import { gossipHandler } from '../../../../src/handlers/nodes/gossip-handler.ts';
+import { gossipHandler } from '../../../../src/handlers/nodes/feature.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createNodeGossip } from '../../../../src/peer/gossip/gossip.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import {
   changeFirewallExceptions,
   parseFirewallException,
-} from '../../../../src/cli/cluster/firewall/exceptions.ts';
+} from '../../../../src/cli/cluster/firewall/run.ts';
 
 it.each([
   ['9100', 'tcp 9100'],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { listNames } from '../../../../src/cli/completion/names.ts';
+import { listNames } from '../../../../src/cli/completion/complete.ts';
 import type { CliSession } from '../../../../src/cli/session.ts';
 
 const shop = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseForwardSpec } from '../../../../src/cli/containers/forward-spec.ts';
+import { parseForwardSpec } from '../../../../src/cli/containers/port-forward.ts';
 
 test.each([
   ['db:5432', { localPort: 5432, service: 'db', port: 5432 }],

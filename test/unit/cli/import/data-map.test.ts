@@ -6,7 +6,7 @@ import {
   mapData,
   otherWriterProblems,
 } from '../../../../src/cli/import/plan/data-map.ts';
-import { selectExcludedPaths } from '../../../../src/cli/import/plan/source-selection.ts';
+import { selectExcludedPaths } from '../../../../src/cli/import/plan/download.ts';
 import { bindMount, hostContainer, volumeMount } from './host-fixtures.ts';
 
 const ANONYMOUS = 'a'.repeat(64);

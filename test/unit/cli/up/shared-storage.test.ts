@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { CliSession } from '../../../../src/cli/session.ts';
-import { askAboutSharedStorage } from '../../../../src/cli/up/shared-storage.ts';
+import { askAboutSharedStorage } from '../../../../src/cli/up/questions.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';
 
 it.each([

@@ -12,7 +12,7 @@ import {
   withoutPreviewNetwork,
   withPreviewNetwork,
 } from '../../../../src/docker/preview/network.ts';
-import { checkPreview } from '../../../../src/engine/actions/preview-check.ts';
+import { checkPreview } from '../../../../src/engine/actions/inspect.ts';
 import { warningTexts } from '../../../support/warnings.ts';
 
 const project = 'shopcart12345';

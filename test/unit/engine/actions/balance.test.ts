@@ -45,7 +45,7 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
   } as unknown as StepFakes;
   const options = {
     signal: new AbortController().signal,
-    report: (_: number, detail: string) => void reported.push(detail),
+    report: (detail: string) => void reported.push(detail),
     mandate: { app: 'shop', fence: 1, operation: 'o' },
   };
   const { run, undo } = createBalanceStep(CHECK_ROUND_MS);

@@ -191,7 +191,7 @@ describe('the containers of a move', () => {
 
   it('are left to the start step if they cannot be created before update.sh has run', async () => {
     const reported: string[] = [];
-    const report = (_: number, detail: string) => void reported.push(detail);
+    const report = (detail: string) => void reported.push(detail);
     const { run, left: remaining } = node({ fails: new CoveyError('failed', 'secret.txt is missing') });
     await run({ ...create, scripted: true }, { ...options, report });
     expect(reported).toEqual(['cannot create the containers until update.sh has run: secret.txt is missing']);

@@ -53,7 +53,7 @@ function node(responses: UpstreamRequests[][], { wait = 5_000, exitCode = 0, flu
       return response;
     },
   } as unknown as StepFakes;
-  const report = (_: number, detail: string) => void reported.push(detail);
+  const report = (detail: string) => void reported.push(detail);
   const mandate = { app: 'foo', fence: 1, operation: 'o' };
   const { run, undo } = drainStep;
   const optionsWith = (signal = new AbortController().signal) => ({ signal, report, mandate });

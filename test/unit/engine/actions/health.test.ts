@@ -225,7 +225,7 @@ it('reports that held requests get the maintenance page once the hold has timed 
   };
   const deps = { engine: engine as Engine, health: { timeout: 60_000, steady: 0 } };
   const target = { project: 'foo', sites, holdEnds: Number.POSITIVE_INFINITY };
-  const report = (_: number, line: string) => {
+  const report = (line: string) => {
     reported.push(line);
     target.holdEnds = performance.now();
     if (reported.length === 2) controller.abort();

@@ -209,7 +209,7 @@ export async function createFakeNode(setup: FakeNodeOptions = {}) {
   const actions = actionsWith(deps as unknown as StepFakes);
   const options = {
     signal: new AbortController().signal,
-    report: (_: number, detail: string) => void reported.push(detail),
+    report: (detail: string) => void reported.push(detail),
     mandate: { app: 'shop', fence: 1, operation: 'o' },
   };
   type Build = Extract<Action, { kind: 'build' }>;

@@ -8,10 +8,10 @@ const hidesHorse = async () => (text: string) => text.replaceAll('horse', 'HIDDE
 
 async function failWithLog(action: object, redactorOf: Parameters<typeof withRedactedOutput>[0]) {
   const lines: string[] = [];
-  const report = (_: number, line: string) => void lines.push(line);
+  const report = (line: string) => void lines.push(line);
   const options = { signal: new AbortController().signal, report } as ActionOptions;
   const error = await withRedactedOutput(redactorOf, action, options, async (stepOptions) => {
-    stepOptions.report(-1, 'using horse');
+    stepOptions.report('using horse');
     throw new CoveyError('failed', 'db rejects horse', { hint: 'Retry.' });
   }).catch((thrown) => thrown);
   return { lines, error };

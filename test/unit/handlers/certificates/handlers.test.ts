@@ -85,7 +85,7 @@ it('the certificates step is skipped on an older node that does not support it',
   });
   const options = {
     signal,
-    report: (_: number, text: string) => void reported.push(text),
+    report: (text: string) => void reported.push(text),
     results: new Map(),
   };
   await coordinator(failingWith('invalid')).run(step as unknown as Step, options);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { outageCertificateJobs } from '../../../../src/handlers/certificates/outage-certificates.ts';
+import { outageCertificateJobs } from '../../../../src/handlers/certificates/certificates.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { startSchedule } from '../../../support/schedule.ts';

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { PastOperation } from '../../../../src/app/history.ts';
 import { recordSchema } from '../../../../src/app/record.ts';
 import { attributeContainer } from '../../../../src/handlers/containers/previous/attribution.ts';
-import { lineageOf } from '../../../../src/handlers/containers/previous/lineage.ts';
+import { lineageOf } from '../../../../src/handlers/containers/previous/previous-logs.ts';
 import {
   mergeSavedLogs,
   SAVED_LOG_LIMITS,

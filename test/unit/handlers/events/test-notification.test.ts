@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { testNotificationHandler } from '../../../../src/handlers/events/test-notification.ts';
+import { testNotificationHandler } from '../../../../src/handlers/events/feature.ts';
 import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 

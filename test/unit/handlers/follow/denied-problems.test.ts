@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { authenticateCaller, parseAccessData } from '../../../../src/access/authenticate.ts';
 import { parseFollow } from '../../../../src/app/follow.ts';
 import { recordSchema } from '../../../../src/app/record.ts';
-import { deniedAutomationProblems } from '../../../../src/handlers/follow/denied-problems.ts';
+import { deniedAutomationProblems } from '../../../../src/handlers/follow/problems.ts';
 
 const source = { repo_url: 'https://git.example.com/shop', branch: 'main', master: 'n1' };
 const updated = {

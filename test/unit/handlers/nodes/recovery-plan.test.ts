@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
-import { describeRecoveredApp } from '../../../../src/handlers/nodes/recovery/app-effects.ts';
+import { describeRecoveredApp } from '../../../../src/handlers/nodes/recovery/handlers.ts';
 import { chooseRecoveryVoters, type Survivor } from '../../../../src/handlers/nodes/recovery/survey.ts';
 import { recordOnFirstNode } from '../../../support/records.ts';
 

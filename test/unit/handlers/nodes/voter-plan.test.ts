@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { Member } from '../../../../src/consul/members.ts';
-import { detectLostServer } from '../../../../src/handlers/nodes/voters/lost-server.ts';
+import { detectLostServer } from '../../../../src/handlers/nodes/feature.ts';
 import { planVoterChange, type VoterCandidate } from '../../../../src/handlers/nodes/voters/plan.ts';
 
 type Traits = Partial<VoterCandidate>;

@@ -113,7 +113,7 @@ describe('the heartbeat of a step', () => {
     vi.useFakeTimers();
     const { promise, resolve } = Promise.withResolvers<void>();
     const script = async (_: unknown, { report }: ActionOptions) => {
-      for (const word of words) report(-1, word);
+      for (const word of words) report(word);
       await promise;
     };
     const handler = runStepHandler({

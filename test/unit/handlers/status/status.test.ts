@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Quarantine } from '../../../../src/generated/covey/v1/Quarantine.ts';
-import { nodesHandler } from '../../../../src/handlers/nodes/list.ts';
+import { nodesHandler } from '../../../../src/handlers/nodes/feature.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { fakeMemory, type MemoryState } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { forwardedPortsOf, servedSitesOf } from '../../../../src/handlers/up/served-routes.ts';
+import { forwardedPortsOf, servedSitesOf } from '../../../../src/handlers/up/settings-handler.ts';
 
 const ct = { web: 'shop-web-1' };
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { chooseSourceSnapshots } from '../../../../src/handlers/volumes/source-snapshots.ts';
+import { chooseSourceSnapshots } from '../../../../src/handlers/volumes/restore-into.ts';
 import { formatSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
 
 const START = Date.UTC(2026, 2, 1) * 1_000;

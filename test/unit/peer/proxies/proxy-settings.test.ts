@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { loadConfig } from '../../../../src/config/load.ts';
 import { haproxySettingsOf } from '../../../../src/peer/proxies/settings.ts';
+import { loadConfig } from '../../../support/config.ts';
 
 const settings = (env: Record<string, string>) =>
   haproxySettingsOf(loadConfig({ env, readFile: () => undefined, hostname: 'node1', interfaces: {} }));

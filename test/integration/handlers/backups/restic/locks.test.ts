@@ -94,7 +94,7 @@ it('restores at once, and makes a backup wait, while the repository is locked ex
   await removal.reached;
   await expectRestore(repository, newest);
   const progress: string[] = [];
-  const report = (_: number, detail: string) => {
+  const report = (detail: string) => {
     progress.push(detail);
     removal.resume();
   };

@@ -8,7 +8,7 @@ import { readPinnedModel } from '../../../../../src/docker/compose/release-files
 import { concealValues } from '../../../../../src/docker/compose/settings/concealed.ts';
 import type { Progress } from '../../../../../src/generated/covey/v1/Progress.ts';
 import { parseBackupState } from '../../../../../src/handlers/backups/backup-state.ts';
-import { tryBackupHandler } from '../../../../../src/handlers/backups/node-handlers.ts';
+import { tryBackupHandler } from '../../../../../src/handlers/backups/feature.ts';
 import { recordVerificationOutcome } from '../../../../../src/handlers/backups/verification/verification-state.ts';
 import { proveBackupHandler } from '../../../../../src/handlers/backups/verification/verify.ts';
 import { createSubvolume } from '../../../../../src/volumes/btrfs.ts';

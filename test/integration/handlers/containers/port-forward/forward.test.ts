@@ -5,7 +5,7 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { ensureImages } from '../../../../../lab/host/images.ts';
 import { images } from '../../../../../lab/settings.ts';
 import { projectOf } from '../../../../../src/app/identity.ts';
-import { forwardSocket } from '../../../../../src/cli/containers/forward-socket.ts';
+import { forwardSocket } from '../../../../../src/cli/containers/port-forward.ts';
 import { createDockerEngine } from '../../../../../src/docker/engine.ts';
 import { loadHistory } from '../../../../../src/engine/operations/log.ts';
 import { createTemporaryContainers } from '../../../../../src/handlers/containers/one-off/temporary-containers.ts';

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach } from 'vitest';
-import { loadConfig } from '../../../../../src/config/load.ts';
 import { createWebhookLoader } from '../../../../../src/handlers/events/webhooks/channels.ts';
 import type { WebhookDeliveryLimits } from '../../../../../src/handlers/events/webhooks/queue.ts';
 import { createWebhooks } from '../../../../../src/handlers/events/webhooks/webhooks.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
+import { loadConfig } from '../../../../support/config.ts';
 import { mutableMemory } from '../../../../support/mutable-memory.ts';
 import { createSharedGossip } from '../../../../support/shared-gossip.ts';
 import { createCleanup } from '../../../peer/support.ts';

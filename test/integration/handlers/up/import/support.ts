@@ -9,6 +9,7 @@ import type { AcquireLock } from '../../../../../src/consul/lock.ts';
 import { createDockerEngine } from '../../../../../src/docker/engine.ts';
 import {
   importDataHandler,
+  importToolsHandler,
   receiveDataHandler,
 } from '../../../../../src/handlers/up/import/data-handlers.ts';
 import {
@@ -16,7 +17,6 @@ import {
   receiveImageHandler,
 } from '../../../../../src/handlers/up/import/image-handlers.ts';
 import { createImportLocks } from '../../../../../src/handlers/up/import/import-locks.ts';
-import { importToolsHandler } from '../../../../../src/handlers/up/import/tools-handler.ts';
 import { NODE_ARCHITECTURE } from '../../../../../src/lib/architecture.ts';
 import { runCommand } from '../../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';

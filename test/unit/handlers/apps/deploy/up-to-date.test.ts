@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
-import { finishIfUpToDate } from '../../../../../src/handlers/apps/deploy/up-to-date.ts';
+import { finishIfUpToDate } from '../../../../../src/handlers/apps/deploy/handler.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';

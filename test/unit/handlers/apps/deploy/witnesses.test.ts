@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { resolveBalancedNodes } from '../../../../../src/app/definition/balanced.ts';
 import type { AppRecord } from '../../../../../src/app/record.ts';
-import { admitWitnesses } from '../../../../../src/handlers/apps/deploy/witnesses.ts';
+import { admitWitnesses } from '../../../../../src/handlers/apps/deploy/admit.ts';
 import { fakeMemory } from '../../../../support/memory.ts';
 
 const memory = fakeMemory({ nodes: [{ name: 'n1' }, { name: 'n2' }, { name: 'w', witness: true }] });

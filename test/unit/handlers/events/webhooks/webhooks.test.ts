@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { loadConfig } from '../../../../../src/config/load.ts';
 import { createWebhookLoader } from '../../../../../src/handlers/events/webhooks/channels.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
+import { loadConfig } from '../../../../support/config.ts';
 
 it('a webhook with a missing secret file is skipped, and the log omits the path of its URL', async () => {
   const settings = [

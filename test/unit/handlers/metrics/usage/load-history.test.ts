@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { emptyStamp } from '../../../../../src/gossip/node-state.ts';
-import { createLoadHistory } from '../../../../../src/handlers/metrics/usage/load-history.ts';
+import { createLoadHistory } from '../../../../../src/handlers/metrics/usage/usage.ts';
 
 const MINUTE = 60_000;
 const GIB = 1024 ** 3;

@@ -1,0 +1,30 @@
+// The two kinds of apps. `covey up` creates an app with settings. An app without them comes from
+// `covey app deploy` or from the Python handler, and keeps the behavior that its users rely on. Code asks
+// here for the difference that it needs. The compose files of both kinds are opened by `Compose`.
+import type { AppSettings } from './settings/settings.ts';
+
+interface AppModel {
+  /** The volumes are snapshotted and replicated together, also after a stop. Otherwise, each is on its own. */
+  usesSnapshotSets: boolean;
+  /** covey checks the startup itself, closes idle connections, and lets the app call its sites in a hold. */
+  managesTraffic: boolean;
+  /** covey looks for data that would be lost: replaced files, earlier snapshots and missing host paths. */
+  inspectsData: boolean;
+  /** covey chooses the app's nodes and names, so it keeps its hosts, its prefix and its companions. */
+  isPlacedByCovey: boolean;
+}
+
+export function appModelOf({ settings }: { readonly settings?: object | null | undefined }): AppModel {
+  const isSet = Boolean(settings);
+  return { usesSnapshotSets: isSet, managesTraffic: isSet, inspectsData: isSet, isPlacedByCovey: isSet };
+}
+
+/**
+ * Returns the settings that users can change. After a rollback of `covey app adopt` there are none,
+ * because the remaining ones only locate the app's data.
+ */
+export const userSettingsOf = ({
+  settings,
+}: {
+  readonly settings?: AppSettings | null | undefined;
+}): AppSettings | undefined => (settings && !settings.data_only ? settings : undefined);
