@@ -21,7 +21,7 @@ import {
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { backupsUntil } from './backup.ts';
 import { recordBackupOutcome } from './backup-state.ts';
@@ -173,7 +173,8 @@ async function keyParts(
           kind === 'follow' ? await withoutUnusableWebhook(vault, name, entry.value, signal) : entry.value;
         return (await kv.cas(key, value, current?.modifyIndex ?? 0, signal)) !== undefined;
       };
-      const description = describe && tryRead(() => describe(name, entry.value));
+      // An unreadable value is restored as it is, and the peers then report it.
+      const description = describe && unlessInvalid(() => describe(name, entry.value));
       parts.push({ kind, name, differs: current !== undefined, about: description ?? '', restore });
     }
   }
@@ -189,21 +190,9 @@ function isSame(one: string, other: string): boolean {
 }
 
 const isTokenExpired = (id: string, value: string): boolean => {
-  const until = tryRead(() => parseToken(id, value).until ?? '') ?? '';
+  const until = unlessInvalid(() => parseToken(id, value).until ?? '') ?? '';
   return until !== '' && Date.parse(until) <= Date.now();
 };
-
-/**
- * Returns undefined if `read` throws. An unreadable value is restored as it is, and the peers then
- * report it.
- */
-function tryRead<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined; // see the function's comment
-  }
-}
 
 /**
  * Returns an app's follow state, without its webhook if this cluster lacks the key from which the
@@ -215,7 +204,7 @@ async function withoutUnusableWebhook(
   value: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const { webhook, ...follow } = tryRead(() => parseFollow(app, value)) ?? {};
+  const { webhook, ...follow } = unlessInvalid(() => parseFollow(app, value)) ?? {};
   if (webhook === undefined) return value;
   try {
     await vault.derive('', webhook.key, signal);

@@ -13,7 +13,7 @@ import type { Engine } from '../../docker/engine.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import type { Git } from '../../git/git.ts';
-import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
+import { asCoveyError, type CoveyError, type ErrorCode, ignoreCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller, RpcHandlers } from '../../rpc/handler.ts';
 import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
@@ -243,11 +243,8 @@ export function branchPollJobs(deps: {
     matches: (operation: PastOperation) => boolean,
     signal: AbortSignal,
   ): Promise<PastOperation[]> {
-    const all = await loadHistory(kv, app, signal).catch((thrown: unknown) => {
-      // The next operation replaces an unreadable history.
-      if (asCoveyError(thrown).code === 'invalid') return [];
-      throw thrown;
-    });
+    // The next operation replaces an unreadable history.
+    const all = await loadHistory(kv, app, signal).catch(ignoreCode('invalid'));
     return (all ?? []).filter((each) => each.operation === 'deploy' && matches(each));
   }
 

@@ -24,7 +24,7 @@ import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError, unlessInvalid } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -282,13 +282,8 @@ export async function changeFollow(
 }
 
 /** Treats an unreadable value as disabled. Each peer logs such a value elsewhere. */
-function tryParseFollow(app: string, value: string): Follow | undefined {
-  try {
-    return parseFollow(app, value);
-  } catch {
-    return undefined; // see the function's comment
-  }
-}
+const tryParseFollow = (app: string, value: string): Follow | undefined =>
+  unlessInvalid(() => parseFollow(app, value));
 
 /**
  * Reads an app's follow state from Consul's leader. Returns undefined if automatic deploys are off.

@@ -3,7 +3,7 @@ import { BACKUP_UPKEEP_LOCK } from '../../../app/keys.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { AcquireLock } from '../../../consul/lock.ts';
 import { DAY_MS, HOUR_MS } from '../../../lib/durations.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, ignoreCode } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { backoffDelay } from '../../../lib/retry.ts';
 import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from '../backup-state.ts';
@@ -87,8 +87,8 @@ export function createUpkeep(deps: {
 
   return async (task, acquire, signal) => {
     const holder = { node, operation: task, requestId: randomUUID(), since: new Date().toISOString() };
-    const lock = await acquire(BACKUP_UPKEEP_LOCK, holder, { wait: false, signal }).catch((thrown) =>
-      asCoveyError(thrown).code === 'locked' ? undefined : Promise.reject(thrown),
+    const lock = await acquire(BACKUP_UPKEEP_LOCK, holder, { wait: false, signal }).catch(
+      ignoreCode('locked'),
     );
     if (lock === undefined) return false;
     try {

@@ -1,7 +1,7 @@
 import { z } from 'zod';
+import { DAY_MS } from '../../../lib/durations.ts';
 
 const KIB = 1024;
-const DAY_MS = 24 * 60 * 60_000;
 
 /** The limits of saved logs. "Logs" in docs/guides/operate.md and `covey logs --help` state them. */
 export const SAVED_LOG_LIMITS = {
