@@ -30,9 +30,8 @@ export function clusterBackupJobs(deps: {
   members: () => Promise<readonly Pick<Member, 'name' | 'state'>[]>;
   digest: (signal: AbortSignal) => Promise<string>;
   backUp: (signal: AbortSignal) => Promise<unknown>;
-  retry?: typeof RETRY_MS;
 }): JobKind {
-  const { node, backupState, members, digest, backUp, retry = RETRY_MS } = deps;
+  const { node, backupState, members, digest, backUp } = deps;
   let checkedAt = 0;
 
   async function run(signal: AbortSignal): Promise<'done'> {
@@ -53,7 +52,7 @@ export function clusterBackupJobs(deps: {
       const { every = 0, hours } = backupState() ?? {};
       if (every === 0) return [];
       const due = dueWithin(hours, Math.min(checkedAt, Date.now()) + CHANGE_CHECK_INTERVAL_MS);
-      return [{ key: CLUSTER_APP_NAME, subject: {}, due, retry, run }];
+      return [{ key: CLUSTER_APP_NAME, subject: {}, due, retry: RETRY_MS, run }];
     },
   };
 }

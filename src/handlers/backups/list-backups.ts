@@ -31,13 +31,11 @@ export function backupsHandler({
       return record !== undefined && isBackupOfEarlierApp(backup, record);
     };
     return {
-      backups: shown
-        .map((backup) => ({ ...backup, earlierApp: isOfEarlierApp(backup) }))
-        .map(({ renames, ...each }) => ({
-          ...each,
-          bytes: each.bytes ?? 0,
-          formerName: renames?.[0]?.from ?? '',
-        })),
+      backups: shown.map((backup) => {
+        const { renames, ...each } = backup;
+        const earlierApp = isOfEarlierApp(backup);
+        return { ...each, earlierApp, bytes: each.bytes ?? 0, formerName: renames?.[0]?.from ?? '' };
+      }),
       proofs: verificationRows(backupState()).filter((proof) => app === '' || proof.app === app),
     };
   };

@@ -40,6 +40,7 @@ export async function createAppFromBackup(
 ): Promise<void> {
   const { app, planOnly } = request;
   const isCopy = backup.app !== app;
+  const hasOtherName = savedNameOf(backup) !== app;
   assertComplete(request, isCopy);
   const pairs = backupVolumesIn(backup, app);
   if (isCopy) assertNamesUnused(app, pairs, await loadRecords(deps.kv, call.signal));
@@ -83,10 +84,9 @@ export async function createAppFromBackup(
             throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
               hint: 'Run the command again to replace only its data with the backup.',
             });
-          const defaultHost =
-            savedNameOf(backup) !== app
-              ? await defaultHostFor(deps.kv, { app, owner: undefined, records }, operation.signal)
-              : undefined;
+          const defaultHost = hasOtherName
+            ? await defaultHostFor(deps.kv, { app, owner: undefined, records }, operation.signal)
+            : undefined;
           const { warnings, ...described } = describeRestoredApp({
             app,
             backup,
@@ -97,12 +97,12 @@ export async function createAppFromBackup(
           warn(warnings);
           return {
             ...described,
-            protection: restoredProtection(record, savedNameOf(backup) !== app),
+            protection: restoredProtection(record, hasOtherName),
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
             goal: record.protection_goal,
             images: backupImages,
             // A copy is made in order to run, whatever the state of the original was.
-            stopped: backup.app === app ? record.stopped : undefined,
+            stopped: isCopy ? undefined : record.stopped,
             data: { from: 'snapshots', choices },
             recordFields,
           };

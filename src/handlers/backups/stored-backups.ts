@@ -6,8 +6,8 @@ import { recordSchema } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { type AppBackup, appBackupsOf } from './backup.ts';
 import { withRenamesInTags } from './rename-tags.ts';
-import type { Repository, Restic } from './restic/restic.ts';
-import { type BackupStoreSettings, clusterTag } from './store/store.ts';
+import type { Restic } from './restic/restic.ts';
+import { clusterTag, type OpenBackupStore } from './store/store.ts';
 
 interface RenameOptions {
   /**
@@ -20,7 +20,7 @@ interface RenameOptions {
 /** Returns the backups of all apps, oldest first, and the renames by which they were assigned. */
 export async function listStoredBackups(
   { kv, restic }: { kv: Pick<Kv, 'list'>; restic: Pick<Restic, 'list'> },
-  { settings, repository }: { settings: BackupStoreSettings; repository: Repository },
+  { settings, repository }: OpenBackupStore,
   signal: AbortSignal,
   options: RenameOptions = {},
 ): Promise<{ backups: AppBackup[]; renames: AppRename[] }> {

@@ -31,7 +31,7 @@ import {
 import { renameTagsOf } from '../rename-tags.ts';
 import type { Repository, Restic, ResticOptions } from '../restic/restic.ts';
 import { createBackupRetention } from '../store/retention.ts';
-import { type BackupStore, type BackupStoreSettings, clusterTag } from '../store/store.ts';
+import { type BackupStore, clusterTag, type OpenBackupStore } from '../store/store.ts';
 import { listStoredBackups } from '../stored-backups.ts';
 import { createBackupImages, releaseImagesSchema } from './images.ts';
 import { withMemoryDirectory } from './in-memory.ts';
@@ -331,7 +331,7 @@ export function createBackupContents(deps: {
    * Restores everything that `app` needs other than its data. Existing items are not overwritten.
    */
   async function loadRest(
-    { repository, settings }: { repository: Repository; settings: BackupStoreSettings },
+    { repository, settings }: OpenBackupStore,
     { backup, app, withImages }: { backup: AppBackup; app: string; withImages: boolean },
     options: Required<ResticOptions>,
   ): Promise<LoadedBackup> {

@@ -23,8 +23,8 @@ import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { IMAGE_TAG_PREFIX } from '../backup.ts';
-import type { Repository, Restic, ResticOptions, ResticSnapshot } from '../restic/restic.ts';
-import { type BackupStoreSettings, clusterTag } from '../store/store.ts';
+import type { Restic, ResticOptions, ResticSnapshot } from '../restic/restic.ts';
+import { type BackupStoreSettings, clusterTag, type OpenBackupStore } from '../store/store.ts';
 
 /** The images of an app's release, as stored in the `app.json` of a backup. */
 export const releaseImagesSchema = z.object({
@@ -57,11 +57,6 @@ const imageTag = (id: string): string => `${IMAGE_TAG_PREFIX}${hexOf(id)}`;
 /** Tags all image backups of a cluster. Not `clusterTag`, which identifies the backups of apps. */
 const allImagesTag = ({ cluster }: Pick<BackupStoreSettings, 'cluster'>): string => `images:${cluster}`;
 
-interface OpenStore {
-  repository: Repository;
-  settings: BackupStoreSettings;
-}
-
 /**
  * Backs up the images that no registry has. Each image is a separate restic snapshot that is
  * uploaded once, because an image never changes while its app is backed up every day.
@@ -72,7 +67,7 @@ export interface BackupImages {
    * the `tags` for the app backup that needs them. Errors: those of `Restic`.
    */
   save(
-    store: OpenStore,
+    store: OpenBackupStore,
     input: {
       app: string;
       owner: string | undefined;
@@ -85,7 +80,7 @@ export interface BackupImages {
    * Loads or pulls the images that Docker is missing. Returns a warning for each unavailable one.
    */
   load(
-    store: OpenStore,
+    store: OpenBackupStore,
     input: { app: string; owner: string | undefined; images: ReleaseImages },
     options: Required<ResticOptions>,
   ): Promise<{ warnings: Problem[] }>;
@@ -115,7 +110,7 @@ export function createBackupImages(deps: {
 
   /** Uploads one image, reading its layers from Docker's storage on this node. */
   async function uploadImage(
-    { repository, settings }: OpenStore,
+    { repository, settings }: OpenBackupStore,
     id: string,
     image: StoredImage,
     options: Required<ResticOptions>,
@@ -136,7 +131,7 @@ export function createBackupImages(deps: {
     });
   }
 
-  const list = ({ repository, settings }: OpenStore, signal: AbortSignal) =>
+  const list = ({ repository, settings }: OpenBackupStore, signal: AbortSignal) =>
     restic.list(repository, signal, allImagesTag(settings));
 
   const save: BackupImages['save'] = async (store, { app, owner, images, pulled }, options) => {
@@ -187,7 +182,7 @@ export function createBackupImages(deps: {
 
   /** Loads an image into Docker from the image's backup. */
   async function restoreImage(
-    { repository }: OpenStore,
+    { repository }: OpenBackupStore,
     snapshot: string,
     name: string,
     options: Required<ResticOptions>,
@@ -203,16 +198,14 @@ export function createBackupImages(deps: {
         JSON.parse(await readFile(join(directory, 'image.json'), 'utf8')),
       );
       const fileOf = (digest: string) => join(directory, 'layers', hexOf(digest));
-      const files = await Promise.all(
-        [...new Set(layers)].map(async (digest) => {
+      const allLayers = await Promise.all(
+        layers.map(async (digest) => {
           const { size: bytes } = await stat(fileOf(digest));
           return { digest, type: UNCOMPRESSED_LAYER_TYPE, bytes };
         }),
       );
-      const allLayers = layers.map(
-        (digest) =>
-          files.find((file) => file.digest === digest) ?? { digest, type: UNCOMPRESSED_LAYER_TYPE, bytes: 0 },
-      );
+      // An image can contain the same layer twice.
+      const files = allLayers.filter(({ digest }, index) => layers.indexOf(digest) === index);
       const loading = startImageLoad(
         [{ name, config: Buffer.from(config), layers: allLayers }],
         files,

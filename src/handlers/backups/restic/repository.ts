@@ -15,13 +15,7 @@ export interface ResticRepository {
  * Returns the URL with the user and password of a REST server, because older restic versions read
  * them only from the URL.
  */
-export function urlWithRestAccount({
-  url,
-  credentials,
-}: {
-  url: string;
-  credentials: Readonly<Record<string, string>>;
-}): string {
+export function urlWithRestAccount({ url, credentials }: ResticRepository): string {
   const { RESTIC_REST_USERNAME: user = '', RESTIC_REST_PASSWORD: password = '' } = credentials;
   if (!url.startsWith('rest:') || user === '') return url;
   const account = `${encodeURIComponent(user)}:${encodeURIComponent(password)}@`;

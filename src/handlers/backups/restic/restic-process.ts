@@ -19,6 +19,13 @@ import {
   resticError,
 } from './restic-errors.ts';
 
+export interface ResticProcessDeps {
+  /** Holds restic's cache and temporary files, so its disk needs free space. */
+  workDir: string;
+  /** Returns the ssh command for `sftp:` URLs, without the host. */
+  ssh: () => Promise<string>;
+}
+
 interface ProcessOptions {
   signal: AbortSignal;
   timeoutMs: number;
@@ -118,8 +125,7 @@ export function redactRepositorySecrets(
  * runs in a UTS namespace, under a host name that only this instance uses. Its `unlock` then
  * removes the locks of others only when they are 30 minutes old, and so does theirs.
  */
-export function createResticProcess(deps: { workDir: string; ssh: () => Promise<string> }): ResticProcess {
-  const { workDir, ssh } = deps;
+export function createResticProcess({ workDir, ssh }: ResticProcessDeps): ResticProcess {
   const lockHost = `covey-${randomBytes(8).toString('hex')}-${hostname()
     .replace(/[^a-z0-9]/gi, '')
     .slice(0, 40)}`.replace(/-$/, '');
@@ -160,12 +166,7 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
       buffer: false,
     });
 
-    const sshLines = sshLog
-      ? child.then(
-          () => takeSshLog(sshLog),
-          () => takeSshLog(sshLog),
-        )
-      : [];
+    const sshLines = sshLog ? Promise.allSettled([child]).then(() => takeSshLog(sshLog)) : [];
     let lines: string[] = [];
     let retries = 0;
     let isStopped = false;

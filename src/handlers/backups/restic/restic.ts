@@ -13,7 +13,7 @@ import {
   type ResticLockOptions,
   retryResticRead,
 } from './restic-locks.ts';
-import { createResticProcess } from './restic-process.ts';
+import { createResticProcess, type ResticProcessDeps } from './restic-process.ts';
 import { createRepositoryFiles } from './store-files.ts';
 
 export type { ResticRepository as Repository };
@@ -43,10 +43,7 @@ export interface ResticSnapshot {
   bytes?: number | undefined;
 }
 
-export interface ResticOptions {
-  signal: AbortSignal;
-  report?: (detail: string, percent?: number) => void;
-}
+export type ResticOptions = Pick<ResticLockOptions, 'signal' | 'report'>;
 
 export interface Restic {
   /** Whether a repository exists that the password opens. Errors: those of `resticError`. */
@@ -183,19 +180,13 @@ const summarySchema = z.object({
 
 /**
  * Creates the driver for restic 0.18, the version in Debian 13. No secret is passed as an argument.
- * @param workDir holds restic's cache and temporary files, so its disk needs free space
- * @param ssh returns the ssh command for `sftp:` URLs, without the host
  * @param isClockWrong while it returns true, no lock is removed
  */
 export function createRestic({
   workDir,
   ssh,
   isClockWrong = () => false,
-}: {
-  workDir: string;
-  ssh: () => Promise<string>;
-  isClockWrong?: () => boolean;
-}): Restic {
+}: ResticProcessDeps & { isClockWrong?: () => boolean }): Restic {
   const restic = createResticProcess({ workDir, ssh });
   const files = createRepositoryFiles({ workDir, ssh });
   const withLock = createResticLockWaiter(restic, isClockWrong);

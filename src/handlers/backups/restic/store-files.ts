@@ -5,7 +5,7 @@ import { runCommand } from '../../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { ifExists, withTemporaryDirectory } from '../../../lib/files.ts';
 import { type ResticRepository, sftpTarget } from './repository.ts';
-import { redactRepositorySecrets } from './restic-process.ts';
+import { type ResticProcessDeps, redactRepositorySecrets } from './restic-process.ts';
 
 /**
  * Direct access to the files of a repository, for a store that is completely full. Restic deletes
@@ -42,13 +42,7 @@ function* randomMebibytes(bytes: number): Generator<Buffer> {
   for (let written = 0; written < bytes; written += MIB) yield randomBytes(MIB);
 }
 
-export function createRepositoryFiles({
-  workDir,
-  ssh,
-}: {
-  workDir: string;
-  ssh: () => Promise<string>;
-}): RepositoryFiles {
+export function createRepositoryFiles({ workDir, ssh }: ResticProcessDeps): RepositoryFiles {
   /** Runs sftp commands in the repository. A command that starts with `-` may fail. */
   async function sftp({ url }: ResticRepository, commands: readonly string[], signal: AbortSignal) {
     const { host, port, path } = sftpTarget(url);

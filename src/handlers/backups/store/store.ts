@@ -80,13 +80,17 @@ export interface BackupStoreChange {
   adopt: boolean;
 }
 
+/** The settings of the backup store, and its repository with the secrets. */
+export interface OpenBackupStore {
+  settings: BackupStoreSettings;
+  repository: Repository;
+}
+
 /** Reads and changes the configuration of the cluster's backup store. */
 export interface BackupStore {
   find(signal: AbortSignal): Promise<BackupStoreSettings | undefined>;
-  /**
-   * Returns the settings and the repository with its secrets. Errors: `refused` if no store is set.
-   */
-  open(signal: AbortSignal): Promise<{ settings: BackupStoreSettings; repository: Repository }>;
+  /** Errors: `refused` if no store is set. */
+  open(signal: AbortSignal): Promise<OpenBackupStore>;
   /**
    * Changes the settings. A new URL takes effect only after a test write, and its repository is
    * created if necessary. A store that has this cluster's backups is accepted with a warning if it
@@ -158,7 +162,7 @@ export function createBackupStore(deps: {
       await writeFile(join(directory, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
       const source = { directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
       const options = { signal, lockWaitMs: 0, isProbe: true };
-      await restic.save(repository, { ...source, tags: [`${CLUSTER_TAG_PREFIX}${cluster}`] }, options);
+      await restic.save(repository, { ...source, tags: [clusterTag({ cluster })] }, options);
     });
   }
 
@@ -200,7 +204,7 @@ export function createBackupStore(deps: {
       return { cluster, warnings: [] };
     } catch (thrown) {
       const kind = resticFailureOf(thrown)?.kind;
-      const hasBackups = snapshots.some(({ tags }) => tags.includes(`${CLUSTER_TAG_PREFIX}${cluster}`));
+      const hasBackups = snapshots.some(({ tags }) => tags.includes(clusterTag({ cluster })));
       if (!hasBackups || kind === undefined || !(adopt || kind === 'full' || kind === 'locked')) throw thrown;
       const { message } = asCoveyError(thrown);
       return { cluster, warnings: [`Backups can be restored, but a test write failed: ${message}`] };

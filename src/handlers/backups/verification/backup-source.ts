@@ -79,9 +79,9 @@ async function describeRestoredData(
   if (volumes.length === 0) return 'no volumes';
   const newest = await Promise.all(volumes.map((volume) => store.newest(volume)));
   const snapshots = newest.flatMap((snapshot) => (snapshot ? [store.snapshotPath(snapshot.name)] : []));
-  const restored = await countFiles(volumesDir, signal);
+  const restored = await countFiles([volumesDir], signal);
   if (snapshots.length < volumes.length) return formatTotals(restored);
-  return `${formatTotals(restored)}, compared with ${formatTotals(await countAllFiles(snapshots, signal))} in the newest snapshots on ${node}`;
+  return `${formatTotals(restored)}, compared with ${formatTotals(await countFiles(snapshots, signal))} in the newest snapshots on ${node}`;
 }
 
 async function describeLiveSite(
@@ -97,15 +97,6 @@ async function describeLiveSite(
     .catch(() => 'does not respond'); // The backup is not at fault if the live site is down.
   signal.throwIfAborted();
   return `the live site ${live}`;
-}
-
-async function countAllFiles(directories: readonly string[], signal: AbortSignal): Promise<FileTotals> {
-  const all: FileTotals[] = [];
-  for (const directory of directories) all.push(await countFiles(directory, signal));
-  return {
-    files: all.reduce((sum, { files }) => sum + files, 0),
-    bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
-  };
 }
 
 const formatTotals = ({ files, bytes }: FileTotals): string =>

@@ -72,15 +72,15 @@ export interface FileTotals {
   bytes: number;
 }
 
-/** Counts the regular files below a directory, and their bytes. */
-export async function countFiles(directory: string, signal: AbortSignal): Promise<FileTotals> {
+/** Counts the regular files below the directories, and their bytes. */
+export async function countFiles(directories: readonly string[], signal: AbortSignal): Promise<FileTotals> {
   const totals = { files: 0, bytes: 0 };
   const onLine = (line: string) => {
     totals.files += 1;
     totals.bytes += Number(line);
   };
   // Run at the lowest priority, so that the apps on the node are not slowed down.
-  const find = ['find', directory, '-type', 'f', '-printf', '%s\\n'];
+  const find = ['find', ...directories, '-type', 'f', '-printf', '%s\\n'];
   await runCommand('nice', ['-n', '19', ...find], { signal, timeoutMs: 0, onLine });
   return totals;
 }
