@@ -67,15 +67,9 @@ export function siteCertificatesHandler({
   return async ({ app }, { signal }) => {
     const apps = selectApps(memory.view(), app).filter(({ record }) => tlsHostsOf(record).length > 0);
     const masters = [...new Set(apps.map(({ record }) => record.master))];
-    const query = async (node: string) => {
-      try {
-        return (await peer(node).ServedCertificates({ app }, { signal, deadline: timeouts.examine }))
-          .certificates;
-      } catch (thrown) {
-        return asCoveyError(thrown);
-      }
-    };
-    const replies = await Promise.all(masters.map(query));
+    const query = async (node: string) =>
+      (await peer(node).ServedCertificates({ app }, { signal, deadline: timeouts.examine })).certificates;
+    const replies = await Promise.all(masters.map((node) => query(node).catch(asCoveyError)));
     const wildcards = orders({ apps });
     const faults = siteCertificateProblems(memory, memory.nodes(), { now: Date.now() });
     const certificates = apps.flatMap(({ name, record }) =>

@@ -56,11 +56,7 @@ export async function disksFeature({
   async function recordUsage(): Promise<void> {
     const { bsize, blocks, bavail } = await statfs(root);
     const store = { directory: root, size: bsize * blocks, free: bsize * bavail };
-    const others = (await listHostDisks({ config })).map(({ directory, size, free }) => ({
-      directory,
-      size,
-      free,
-    }));
+    const others = await listHostDisks({ config });
     await growth.record([store, ...others], Date.now());
   }
 

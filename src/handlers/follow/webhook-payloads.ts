@@ -74,21 +74,18 @@ const pullSchema = z
       updated_at: time,
     }),
   })
-  .transform(
-    ({
-      pull_request: { head, base, state, updated_at: changed, number: requestNumber },
-    }): GitWebhookEvent => {
-      const request = {
-        number: requestNumber,
-        branch: head.ref,
-        commit: head.sha,
-        isOpen: state !== 'closed',
-        changed,
-      };
-      const isFork = !head.repo || head.repo.full_name !== base.repo?.full_name;
-      return { request, into: base.ref, isFork };
-    },
-  );
+  .transform(({ pull_request: pull }): GitWebhookEvent => {
+    const { head, base } = pull;
+    const request = {
+      number: pull.number,
+      branch: head.ref,
+      commit: head.sha,
+      isOpen: pull.state !== 'closed',
+      changed: pull.updated_at,
+    };
+    const isFork = !head.repo || head.repo.full_name !== base.repo?.full_name;
+    return { request, into: base.ref, isFork };
+  });
 
 const eventSchema = z.union([pushSchema, gitlabSchema, pullSchema]);
 

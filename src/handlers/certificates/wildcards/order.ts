@@ -67,11 +67,8 @@ export async function ensureWildcardCertificate(
   site: WildcardSite,
   signal: AbortSignal,
 ): Promise<number> {
-  const {
-    config: { node, acme },
-    kv,
-    now,
-  } = deps;
+  const { kv, now } = deps;
+  const { node, acme } = deps.config;
   const entry = await kv.get(wildcardOrderKey(site.host), { signal, consistent: true });
   const state = parseWildcardOrderState(entry);
   const attempt: Attempt = { site, state, index: entry?.modifyIndex ?? 0, cause: 'order' };
@@ -225,10 +222,8 @@ async function requestCertificate(
   attempt: Attempt,
   signal: AbortSignal,
 ): Promise<KeyPair> {
-  const {
-    config: { acme, state },
-    order = orderWithLego,
-  } = deps;
+  const { order = orderWithLego } = deps;
+  const { acme, state } = deps.config;
   const { host, zone } = attempt.site;
   const name = challengeNameOf(host);
   attempt.cause = 'propagation';

@@ -19,12 +19,8 @@ export async function reportNodeSettings(
   },
   signal: AbortSignal,
 ): Promise<NodeConfigReport> {
-  const {
-    settings: { own, cache },
-    sync,
-    proxies,
-    routes,
-  } = deps;
+  const { settings, sync, proxies, routes } = deps;
+  const { own, cache } = settings;
   await sync.refresh(signal);
   const report = {
     node: own.config.node,

@@ -13,7 +13,6 @@ import type { ExecSession } from '../../../docker/exec.ts';
 import { startWhenThawed } from '../../../docker/exec-gate.ts';
 import { recordAppCall } from '../../../engine/operations/call-history.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
-import type { RunInput__Output } from '../../../generated/covey/v1/RunInput.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
@@ -31,7 +30,7 @@ export function runHandler(
   deps: Pick<ClusterContext, 'node' | 'kv' | 'members' | 'peer' | 'logger'>,
 ): RpcHandlers['Cluster']['Run'] {
   return async function* (inputs, { signal, caller }) {
-    const { start, all } = await readRunStart(inputs);
+    const { start, all } = await readStartMessage(inputs, runSchema, 'run');
     const { app, service } = start;
     const begun = Date.now();
     const master = resolveContainerNode(
@@ -68,7 +67,7 @@ export function containerRunHandler(
   deps: RunAdmissionDeps & OneOffStartDeps & ServiceImageDeps & { runs: ActiveRuns; logger: Logger },
 ): RpcHandlers['Peer']['ContainerRun'] {
   return async function* (inputs, { signal }) {
-    const { start, rest } = await readRunStart(inputs);
+    const { start, rest } = await readStartMessage(inputs, runSchema, 'run');
     const { app, service } = start;
     await using run = deps.runs.register(app, `${projectOf(app)}-${service}-run`, signal);
     const { container } = run;
@@ -176,9 +175,3 @@ const runSchema = z
   });
 
 type RunRequest = z.output<typeof runSchema>;
-
-/**
- * Reads and validates the first message, which specifies the command.
- * @throws CoveyError `invalid`
- */
-const readRunStart = (inputs: AsyncIterable<RunInput__Output>) => readStartMessage(inputs, runSchema, 'run');
