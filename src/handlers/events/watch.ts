@@ -4,7 +4,12 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { type ClusterEventDeps, watchClusterEvents } from './cluster-events.ts';
 import { createEventBacklog } from './detect/backlog.ts';
-import { type ClusterEvent, matchesEventFilter, parseEventKinds } from './detect/cluster-event.ts';
+import {
+  type ClusterEvent,
+  createClusterEvent,
+  matchesEventFilter,
+  parseEventKinds,
+} from './detect/cluster-event.ts';
 import { diffFinishedOperations, diffStartedOperations } from './detect/operations.ts';
 
 /** The maximum number of cluster events that are queued for a slow client. */
@@ -21,16 +26,22 @@ export function watchHandler(
     const publish = (occurrence: ClusterEvent): void => {
       if (matchesEventFilter(filter, occurrence)) backlog.push(occurrence);
     };
-    const [clusterReady, operationsReady] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const ready = {
+      cluster: Promise.withResolvers<void>(),
+      journals: Promise.withResolvers<void>(),
+      histories: Promise.withResolvers<void>(),
+    };
+    const watch = { kv: deps.kv, signal: watchSignal, publish };
     const work = Promise.all([
-      publishAll(watchClusterEvents(deps, watchSignal, clusterReady.resolve), publish),
-      followOperations(deps, watchSignal, publish, operationsReady.resolve),
+      publishAll(watchClusterEvents(deps, watchSignal, ready.cluster.resolve), publish),
+      followOperations(watch, JOURNAL_PREFIX, diffStartedOperations, ready.journals.resolve),
+      followOperations(watch, OPERATIONS_PREFIX, diffFinishedOperations, ready.histories.resolve),
     ]).then(
       () => backlog.end(),
       (thrown: unknown) => backlog.end(asCoveyError(thrown)),
     );
     try {
-      await Promise.race([Promise.all([clusterReady.promise, operationsReady.promise]), work]);
+      await Promise.race([Promise.all(Object.values(ready).map(({ promise }) => promise)), work]);
       yield watchStartedEvent(deps);
       yield* backlog.items();
     } finally {
@@ -49,53 +60,27 @@ async function publishAll(
 
 function watchStartedEvent({ node, memory }: ClusterEventDeps): ClusterEvent {
   const caveat = memory.isConsulReachable() ? '' : '; it cannot reach Consul, so operations are not reported';
-  return {
-    kind: 'watch.begun',
-    at: Date.now(),
-    node,
-    text: `${node} is streaming cluster events${caveat}`,
-    details: {},
-  };
+  const text = `${node} is streaming cluster events${caveat}`;
+  return createClusterEvent('watch.begun', { at: Date.now(), node }, text, {});
 }
 
 type DiffEntries = (before: readonly KvEntry[], after: readonly KvEntry[], at: number) => ClusterEvent[];
 
 /**
- * Publishes an event whenever an operation starts or finishes on any node, until the signal aborts.
- * It watches the journals and histories in Consul, and calls `ready` once each has been read or has
- * failed to be read. After such a failure, events start as soon as Consul responds, without those
- * that happened before.
+ * Publishes the events of the journals or histories under `prefix`, until the signal aborts. Calls
+ * `ready` whenever they have been read or have failed to be read. After such a failure, events start
+ * as soon as Consul responds, without those that happened before.
  */
 async function followOperations(
-  { kv }: { kv: Pick<Kv, 'watch'> },
-  signal: AbortSignal,
-  publish: (occurrence: ClusterEvent) => void,
+  { kv, signal, publish }: { kv: Pick<Kv, 'watch'>; signal: AbortSignal; publish(event: ClusterEvent): void },
+  prefix: string,
+  diffEntries: DiffEntries,
   ready: () => void,
 ): Promise<void> {
-  let pendingWatches = 2;
-  const follow = async (prefix: string, diffEntries: DiffEntries): Promise<void> => {
-    let previous: KvEntry[] | undefined;
-    const markReady = once(() => {
-      pendingWatches -= 1;
-      if (pendingWatches === 0) ready();
-    });
-    for await (const { entries } of kv.watch(prefix, signal, { onError: markReady })) {
-      for (const occurrence of previous ? diffEntries(previous, entries, Date.now()) : [])
-        publish(occurrence);
-      previous = entries;
-      markReady();
-    }
-  };
-  await Promise.all([
-    follow(JOURNAL_PREFIX, diffStartedOperations),
-    follow(OPERATIONS_PREFIX, diffFinishedOperations),
-  ]);
-}
-
-function once(work: () => void): () => void {
-  let isDone = false;
-  return () => {
-    if (!isDone) work();
-    isDone = true;
-  };
+  let previous: KvEntry[] | undefined;
+  for await (const { entries } of kv.watch(prefix, signal, { onError: () => ready() })) {
+    for (const occurrence of previous ? diffEntries(previous, entries, Date.now()) : []) publish(occurrence);
+    previous = entries;
+    ready();
+  }
 }

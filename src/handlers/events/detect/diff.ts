@@ -21,7 +21,9 @@ import {
 export function diffObservations(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   return [
     ...consulChanges(before, after),
-    ...nodeChanges(before, after),
+    ...membershipChanges(before, after),
+    ...reachabilityChanges(before, after),
+    ...versionChanges(before, after),
     ...appChanges(before, after),
     ...containerChanges(before, after),
     ...quarantineChanges(before, after),
@@ -254,18 +256,6 @@ function stopEvents(
  */
 const UNREACHABLE_REPORT_MS = 15_000;
 
-/**
- * Returns the events for nodes that joined, left, were lost, came back, lost contact or changed
- * their version.
- */
-function nodeChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
-  return [
-    ...membershipChanges(before, after),
-    ...reachabilityChanges(before, after),
-    ...versionChanges(before, after),
-  ];
-}
-
 function membershipChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   if (before.members === undefined) return [];
   const { at } = after;
@@ -363,11 +353,6 @@ function versionChanges(before: ClusterObservation, after: ClusterObservation): 
   });
 }
 
-interface NodeContainer {
-  node: string;
-  container: Required<ContainerStatus>;
-}
-
 /** Returns the events for the containers of apps on each node. */
 function containerChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   return after.nodes.flatMap((node) => {
@@ -378,11 +363,9 @@ function containerChanges(before: ClusterObservation, after: ClusterObservation)
     const are = new Set((node.containers ?? []).map((each) => each.name));
     const gone = (old.containers ?? []).filter((each) => !are.has(each.name) && isUp(each));
     return [
-      ...gone.map((each) =>
-        diedEvent({ node: name, container: withDefaults({ ...each, state: 'removed' }) }, after.at),
-      ),
+      ...gone.map((each) => diedEvent({ ...each, state: 'removed' }, name, after.at)),
       ...(node.containers ?? []).flatMap((each) =>
-        containerEvents(were.get(each.name), { node: name, container: withDefaults(each) }, after.at),
+        containerEvents(were.get(each.name), each, name, after.at),
       ),
     ];
   });
@@ -394,29 +377,13 @@ function containerChanges(before: ClusterObservation, after: ClusterObservation)
  */
 const isUp = ({ state }: ContainerStatus): boolean => state === 'running' || state === 'restarting';
 
-const withDefaults = (container: ContainerStatus): Required<ContainerStatus> => ({
-  app: '',
-  service: '',
-  name: '',
-  state: '',
-  health: '',
-  restarts: 0,
-  down: false,
-  oneOff: false,
-  complaint: '',
-  member: null,
-  completed: false,
-  stopped: false,
-  ...container,
-});
-
 function containerEvents(
   before: ContainerStatus | undefined,
-  nodeContainer: NodeContainer,
+  container: ContainerStatus,
+  node: string,
   at: number,
 ): ClusterEvent[] {
-  const { container, node } = nodeContainer;
-  const { app, name, service, state, health, restarts } = container;
+  const { app = '', name = '', service = '', state = '', health = '', restarts = 0 } = container;
   const origin = { at, app, node };
   const details = { container: name, service, state };
   const was = before ?? { state: '', health: '', restarts: 0 };
@@ -435,7 +402,7 @@ function containerEvents(
         details,
       ),
     );
-  else if (isUp(was) && !isUp(container) && !container.stopped) found.push(diedEvent(nodeContainer, at));
+  else if (isUp(was) && !isUp(container) && !container.stopped) found.push(diedEvent(container, node, at));
   if (health !== was.health && isUp(container) && (health === 'unhealthy' || health === 'healthy'))
     found.push(
       createClusterEvent(
@@ -448,8 +415,8 @@ function containerEvents(
   return found;
 }
 
-function diedEvent({ node, container }: NodeContainer, at: number): ClusterEvent {
-  const { app, name, service, state } = container;
+function diedEvent(container: ContainerStatus, node: string, at: number): ClusterEvent {
+  const { app = '', name = '', service = '', state = '' } = container;
   const text = `Container ${name} of ${app} is no longer running on ${node} (${state}).`;
   return createClusterEvent('container.died', { at, app, node }, text, { container: name, service, state });
 }

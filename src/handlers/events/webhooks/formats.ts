@@ -24,7 +24,7 @@ interface WebhookRequest {
   body: string;
 }
 
-interface WebhookTarget {
+export interface WebhookTarget {
   url: URL;
   format: WebhookFormat;
   /** The signing key for the format `json`, and the bearer token for `matrix` and `ntfy`. */

@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
-import type { WebhookFormat } from '../../../config/setting-types.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { version } from '../../../lib/version.ts';
-import { buildWebhookRequest, type WebhookMessage } from './formats.ts';
+import { buildWebhookRequest, type WebhookMessage, type WebhookTarget } from './formats.ts';
 import { type NotificationChannel, receiverNameOf, type WebhookDeliveryLimits } from './queue.ts';
 
 const WEBHOOK_DELIVERY_LIMITS: WebhookDeliveryLimits = {
@@ -15,10 +14,7 @@ const WEBHOOK_DELIVERY_LIMITS: WebhookDeliveryLimits = {
   maxQueued: 1_000,
 };
 
-interface WebhookReceiver {
-  url: URL;
-  format: WebhookFormat;
-  secret: string | undefined;
+interface WebhookReceiver extends WebhookTarget {
   /** The CA of the receiver's certificate, as PEM. If undefined, Node.js uses its default CAs. */
   ca: string | undefined;
 }
