@@ -4,9 +4,49 @@ import { SlowestFirst } from './test/slowest-first.ts';
 
 /**
  * The end-to-end tests that `npm test` runs. They cover the README's guarantees, as listed in
- * docs/design/testing.md. The others run in `npm run test:full`.
+ * docs/design/testing.md.
  */
 const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'deploy'].map((name) => `test/e2e/${name}.test.ts`);
+
+/**
+ * The end-to-end tests that `npm run test:full` adds, within its two hours. The others run only in
+ * `npm run test:exhaustive`.
+ */
+const FULL = [
+  'e2e/backup-contents',
+  'e2e/beside-data',
+  'e2e/certificates',
+  'e2e/doctor',
+  'e2e/drill',
+  'e2e/inherited',
+  'e2e/monitoring',
+  'e2e/only-copies',
+  'e2e/operators',
+  'e2e/previews',
+  'e2e/replication',
+  'e2e/rollback',
+  'e2e/secrets',
+  'e2e/snapshots',
+  'e2e/tenants',
+  'e2e/up/differential',
+  'full/backup-proofs',
+  'full/cluster',
+  'full/commands/copy',
+  'full/commands/import',
+  'full/commands/rename',
+  'full/commands/run',
+  'full/consul-outage',
+  'full/fire',
+  'full/lost-volume',
+  'full/matrix',
+  'full/membership',
+  'full/package',
+  'full/released-protos',
+  'full/uncommitted',
+  'full/up/history',
+  'full/up/replicas',
+  'full/upgrade-0.3.0',
+].map((name) => `test/${name}.test.ts`);
 
 /**
  * The slowest integration tests, for code that other tests also cover. `npm test` skips them with
@@ -15,9 +55,11 @@ const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'deploy'].map((name) => 
 const LONG = [
   'cli/access',
   'cli/app',
+  'cli/app-name-prefixes',
   'cli/cluster',
   'cli/clusters',
   'cli/deploy-token',
+  'cli/directory-app',
   'cli/drain',
   'cli/drill',
   'cli/event',
@@ -32,6 +74,7 @@ const LONG = [
   'cli/live',
   'cli/login',
   'cli/logs',
+  'cli/newer-commit',
   'cli/next-peer',
   'cli/node-loss',
   'cli/preflight',
@@ -210,17 +253,28 @@ export default defineConfig(({ mode }) => ({
           name: 'unit',
           include: ['test/unit/**/*.test.ts'],
           exclude: [...ISOLATED_UNITS, ...(mode === 'short' ? LONG_UNITS : [])],
+          env: { COVEY_TEST_MODE: mode },
           isolate: false,
           testTimeout: 30_000,
           maxWorkers: 2, // On two cores, vitest would default to one worker.
         },
       },
-      { test: { name: 'unit-isolated', include: ISOLATED_UNITS, testTimeout: 30_000, maxWorkers: 2 } },
+      {
+        test: {
+          name: 'unit-isolated',
+          include: ISOLATED_UNITS,
+          env: { COVEY_TEST_MODE: mode },
+          testTimeout: 30_000,
+          maxWorkers: 2,
+        },
+      },
       {
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
           exclude: ['test/integration/proxy/**', ...(mode === 'short' ? LONG : [])],
+          isolate: false,
+          setupFiles: 'test/integration/fresh-modules.ts',
           testTimeout: 120_000,
           hookTimeout: 300_000,
           maxWorkers: 2, // These tests spend about half of their time waiting.
@@ -252,7 +306,8 @@ export default defineConfig(({ mode }) => ({
       {
         test: {
           name: 'full',
-          include: ['test/{full,e2e}/**/*.test.ts'],
+          include: mode === 'full' ? FULL : ['test/{full,e2e}/**/*.test.ts'],
+          env: { COVEY_TEST_MODE: mode },
           exclude: process.env.COVEY_FAULTS_OF ? CHOSEN : [...CHOSEN, ...SOAKS],
           globalSetup: 'test/e2e/setup.ts',
           testTimeout: 600_000,

@@ -1,9 +1,11 @@
 // `npm test` runs the lint, type, import and unused-code checks and the unit, integration and
 // end-to-end tests, and then checks the machine for leftovers. The last line is the total.
-// `npm run test:full` adds the long tests; `-- --shard 3/8` runs one part of them all.
+// `npm run test:full` adds the long tests that fit in two hours, and `npm run test:exhaustive` all of
+// them. With either, `-- --shard 3/8` runs one part.
 // `npm run test:changed -- [COMMIT]` runs the checks and the tests related to the files that differ
 // from the last commit, or from COMMIT.
 // The integration tests need root on Debian. On any other host, they run on a temporary machine.
+
 import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
@@ -15,6 +17,7 @@ import { startTemporaryMachine, type TemporaryMachine } from '../lab/once.ts';
 import { capture, run as output } from '../lab/run.ts';
 import { host } from '../lab/settings.ts';
 import { asCoveyError } from '../src/lib/errors.ts';
+import { version } from '../src/lib/version.ts';
 import { testsOfChanges } from './changed.ts';
 import { listTestResources } from './leftovers.ts';
 import { buildAppImages } from './real-apps/images.ts';
@@ -80,6 +83,14 @@ async function runChecks(lines: readonly string[]): Promise<[number, number][]> 
   return counts;
 }
 
+/** Builds `dist`, which the tests of the web UI load, and returns the path of the unpacked package. */
+async function buildPackage(directory: string, command: (...argv: string[]) => string[]): Promise<string> {
+  await output(command('npm', 'run', 'build'));
+  await output(command('npm', 'pack', '--ignore-scripts', '--pack-destination', directory));
+  await output(command('tar', '-xzf', join(directory, `covey-${version}.tgz`), '-C', directory));
+  return join(directory, 'package');
+}
+
 /**
  * Runs a test suite and returns the counts [passed, failed]. A suite that cannot run is counted as
  * one failure.
@@ -94,8 +105,8 @@ async function runSuite(
   const directory = await output(command('mktemp', '-d', '-t', 'covey-test-XXXXXX'));
   const file = join(directory, 'report.json');
   try {
-    // The tests of the web UI load `dist/web`, which may be missing or from an earlier commit.
-    if (name === 'integration') await output(command('npm', 'run', 'build'));
+    const env =
+      name === 'integration' ? [`COVEY_TEST_PACKAGE=${await buildPackage(directory, command)}`] : [];
     const reporters = [
       '--reporter=default',
       '--reporter=./test/sharding/reporter.ts',
@@ -103,7 +114,8 @@ async function runSuite(
       `--outputFile.json=${file}`,
     ];
     // The pattern also selects `unit-isolated`.
-    const status = await run(command('vitest', 'run', '--project', `${name}*`, ...reporters, ...filters));
+    const vitest = ['vitest', 'run', '--project', `${name}*`, ...reporters, ...filters];
+    const status = await run(command('env', ...env, ...vitest));
     const found = reportSchema.parse(JSON.parse(await output(command('cat', file))));
     const { numPassedTests: passed, numTotalTests: total } = found;
     for (const { name: path, message, assertionResults } of found.testResults) {
@@ -156,10 +168,10 @@ async function checkLeftovers(before: ReadonlySet<string>): Promise<[number, num
 }
 
 /** Returns the test files of a shard, by suite. */
-async function testsOfShard(shard: Shard): Promise<Map<string, string[]>> {
+async function testsOfShard(shard: Shard, modeFlags: readonly string[]): Promise<Map<string, string[]>> {
   const listed = z
     .array(z.object({ file: z.string(), projectName: z.string() }))
-    .parse(JSON.parse(await output(['vitest', 'list', '--filesOnly', '--json'])));
+    .parse(JSON.parse(await output(['vitest', 'list', '--filesOnly', ...modeFlags, '--json'])));
   const suites = new Map(
     listed.map(({ file, projectName }) => [
       relative(process.cwd(), file),
@@ -175,10 +187,15 @@ async function testsOfShard(shard: Shard): Promise<Map<string, string[]>> {
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { full: { type: 'boolean' }, changed: { type: 'boolean' }, shard: { type: 'string' } },
+  options: {
+    full: { type: 'boolean' },
+    exhaustive: { type: 'boolean' },
+    changed: { type: 'boolean' },
+    shard: { type: 'string' },
+  },
 });
 if (values.shard !== undefined && (!values.full || values.changed || positionals.length > 0))
-  throw new Error('--shard takes no suite or file name, and works only with npm run test:full.');
+  throw new Error('--shard takes no suite or file name, and works only with test:full and test:exhaustive.');
 // The other tests and the lab need Linux, so on macOS the complete run takes place on the machine.
 if (process.platform !== 'linux')
   process.exit(
@@ -186,10 +203,12 @@ if (process.platform !== 'linux')
   );
 const shard = parseShard(values.shard ?? '1/1');
 const changedTests = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
-/** The files to run, by suite. Undefined if the filters below decide. */
-const selected = values.shard === undefined ? changedTests : await testsOfShard(shard);
 const [only, ...fileFilters] = changedTests ? [] : positionals;
-const filters = values.full || fileFilters.length > 0 ? fileFilters : ['--mode=short'];
+/** The mode selects the lists in vitest.config.ts. Without one, every file may run. */
+const hasMode = !values.exhaustive && !changedTests && fileFilters.length === 0;
+const modeFlags = hasMode ? [`--mode=${values.full ? 'full' : 'short'}`] : [];
+/** The files to run, by suite. Undefined if the mode and the file names decide. */
+const selected = values.shard === undefined ? changedTests : await testsOfShard(shard, modeFlags);
 // The proxy tests and the other integration tests spend half their time waiting, so they run in
 // parallel.
 const groups = [['unit'], ['integration', 'proxies'], ['e2e'], ...(values.full ? [['full']] : [])];
@@ -216,7 +235,11 @@ for (const group of groups) {
   if (group.includes('e2e')) await Promise.all([preparedApps, checked]);
   const suiteNames = group.filter((name) => (selected ? selected.get(name)?.length : !only || only === name));
   const runGroup = (machine?: TemporaryMachine) =>
-    Promise.all(suiteNames.map((name) => runSuite(name, selected?.get(name) ?? filters, machine)));
+    Promise.all(
+      suiteNames.map((name) =>
+        runSuite(name, [...(selected?.get(name) ?? fileFilters), ...modeFlags], machine),
+      ),
+    );
   const needsMachine =
     group.includes('integration') && suiteNames.length > 0 && !(host.isRoot && host.isDebian);
   results.push(...(await (needsMachine ? withTemporaryMachine(runGroup) : runGroup())));

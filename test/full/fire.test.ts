@@ -133,7 +133,12 @@ function startWriter(prefix: string) {
   };
 }
 
-it.each(Object.entries(BACKUP_TARGETS))(
+/** The integration tests restore from each kind of store, so `npm run test:full` needs only one. */
+const targets = Object.entries(BACKUP_TARGETS).filter(
+  ([name]) => process.env.COVEY_TEST_MODE !== 'full' || name === 'an S3-compatible store',
+);
+
+it.each(targets)(
   'three new machines restore everything from %s, and no backed-up row is missing',
   async (name, open) => {
     const target = await open();

@@ -5,7 +5,7 @@ const intro = `# Acceptance matrix
 
 This page lists the expected outcome of each app transition, with and without failures. Each cell is an end-to-end test
 on a three-node cluster. \`test/full/acceptance.test.ts\` runs all cells with \`covey up\`, and \`test/e2e/acceptance\`
-runs the cells that are marked with an asterisk with \`covey app deploy\`. \`npm run test:full\` includes both.
+runs the cells that are marked with an asterisk with \`covey app deploy\`. \`npm run test:exhaustive\` includes both.
 
 After each cell, the test checks the following on all three nodes:
 

@@ -2,11 +2,15 @@ import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
+import { STATE_DIR } from '../../../lab/identity.ts';
 import * as lab from '../../../lab/lab.ts';
 import { root } from '../../../lab/settings.ts';
 import { namedAppSource, projectOf } from '../../../src/app/identity.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { destroy, dropSnapshots, eventually, must, NODES, requestVia, rootCertificate } from '../support.ts';
+
+/** The CLI of the package that the lab has built for its nodes. */
+const CLI = join(STATE_DIR, 'peer/package/bin/covey');
 
 export type Laptop = Awaited<ReturnType<typeof createLaptop>>;
 
@@ -27,7 +31,7 @@ export async function createLaptop(node = 'node3') {
 
   /** Runs the CLI in a project's directory. A non-zero exit status is part of the result. */
   const attempt = (project: string, args: readonly string[], extraEnv: Record<string, string> = {}) =>
-    execa(process.execPath, [join(root, 'bin/covey'), ...args], {
+    execa(process.execPath, [CLI, ...args], {
       cwd: join(home, project),
       env: { ...env, ...extraEnv },
       extendEnv: false,
@@ -48,7 +52,7 @@ export async function createLaptop(node = 'node3') {
     /** Runs a command line in a shell, as a user who pastes it. Returns its output, or throws if it fails. */
     async paste(line: string, input = ''): Promise<string> {
       const script = `covey() { "$NODE" "$COVEY" "$@"; }\n${line}`;
-      const programs = { NODE: process.execPath, COVEY: join(root, 'bin/covey') };
+      const programs = { NODE: process.execPath, COVEY: CLI };
       const options = {
         cwd: home,
         env: { ...env, ...programs },

@@ -7,12 +7,12 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { identify, projectOf } from '../../../src/app/identity.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { runCommand } from '../../../src/lib/command.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { useDisk } from '../../support/disk-fixture.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import { certificates, cleanup, useNodes } from '../handlers/secrets/secret-nodes.ts';
 import { startServer } from '../peer/support.ts';
 import { startDeployNode } from './deploy-token-node.ts';
-import { cliPath } from './run-cli.ts';
 
 useDisk();
 useNodes();

@@ -6,16 +6,10 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import { readLocalOrigin } from '../../../src/cli/up/origin/local-origin.ts';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { writeSourceTree } from '../../support/source-tree.ts';
-import {
-  certificates,
-  cliPath,
-  coveyOnTerminal,
-  peerArgs,
-  startFakePeer,
-  useCertificates,
-} from './run-cli.ts';
+import { certificates, coveyOnTerminal, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

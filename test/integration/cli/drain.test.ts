@@ -4,16 +4,9 @@ import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { nodeLoad } from '../../support/node-load.ts';
-import {
-  certificates,
-  cliPath,
-  covey,
-  deployProgress,
-  peerArgs,
-  startFakePeer,
-  useCertificates,
-} from './run-cli.ts';
+import { certificates, covey, deployProgress, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

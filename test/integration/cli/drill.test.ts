@@ -1,7 +1,8 @@
 import { execa } from 'execa';
 import { afterEach, describe, expect, test, vi } from 'vitest';
+import { cliPath } from '../../support/built-package.ts';
 import { failDeploy, shop, startCluster } from './drill-nodes.ts';
-import { certificates, cliPath, covey, peerArgs, useCertificates } from './run-cli.ts';
+import { certificates, covey, peerArgs, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -3,7 +3,8 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { ExecInput__Output as ExecInput } from '../../../src/generated/covey/v1/ExecInput.ts';
 import type { ExecOutput } from '../../../src/generated/covey/v1/ExecOutput.ts';
-import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

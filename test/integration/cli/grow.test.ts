@@ -6,8 +6,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest
 import { aptInstall } from '../../../lab/host/apt.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { ensureVolumePrograms } from '../../support/btrfs.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';
-import { cliPath } from './run-cli.ts';
 
 const MIB = 1024 ** 2;
 let directory: string;

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
+import { cliPath } from '../../support/built-package.ts';
 import { COMPOSE, type FakeImportCluster, serveImportCluster, startOldHost } from './import-fixture.ts';
-import { certificates, cliPath, peerArgs, useCertificates } from './run-cli.ts';
+import { certificates, peerArgs, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

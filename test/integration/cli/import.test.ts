@@ -2,8 +2,9 @@ import { appendFile, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { cliPath } from '../../support/built-package.ts';
 import { type FakeImportCluster, serveImportCluster, startOldHost, volumeNameOf } from './import-fixture.ts';
-import { certificates, cliPath, peerArgs, useCertificates } from './run-cli.ts';
+import { certificates, peerArgs, useCertificates } from './run-cli.ts';
 
 useCertificates();
 vi.setConfig({ testTimeout: 120_000 });

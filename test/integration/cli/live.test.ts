@@ -5,9 +5,9 @@ import { expect, test } from 'vitest';
 import { SLOW_STEP_MS } from '../../../src/cli/step-view.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { cliPath } from '../../support/built-package.ts';
 import {
   certificates,
-  cliPath,
   deployProgress,
   peerArgs,
   plan,

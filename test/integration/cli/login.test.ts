@@ -5,10 +5,11 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { saveCluster } from '../../../src/cli/clusters.ts';
 import { whoAmIHandler } from '../../../src/handlers/access/users.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { fakeMemory } from '../../support/memory.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 import { createTestUsers, type TestUsers } from '../rpc/tokens.ts';
-import { certificates, cliPath, useCertificates } from './run-cli.ts';
+import { certificates, useCertificates } from './run-cli.ts';
 
 useCertificates();
 const cleanup = createCleanup();

@@ -3,7 +3,8 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { LogsEvent } from '../../../src/generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest__Output } from '../../../src/generated/covey/v1/LogsRequest.ts';
-import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

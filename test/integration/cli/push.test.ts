@@ -7,7 +7,8 @@ import type { PushInput__Output as PushInput } from '../../../src/generated/cove
 import type { PushThere } from '../../../src/generated/covey/v1/PushThere.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { certificates, cliPath, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -1,7 +1,8 @@
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import { shellQuote } from '../../../src/lib/shell-quote.ts';
-import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

@@ -1,15 +1,14 @@
-import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { RollbackRequest__Output as RollbackRequest } from '../../../src/generated/covey/v1/RollbackRequest.ts';
 import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 
 // Every test starts processes, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
-const cliPath = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
 let node1: TlsMaterial;
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 beforeAll(async () => {

@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, vi } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
@@ -6,9 +5,9 @@ import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 
-export const cliPath = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
 export let certificates: Awaited<ReturnType<typeof createCertificates>>;
 let node1: TlsMaterial;
 const cleanup = createCleanup();

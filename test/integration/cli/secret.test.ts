@@ -1,7 +1,8 @@
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import type { SetSecretRequest__Output as SetSecretRequest } from '../../../src/generated/covey/v1/SetSecretRequest.ts';
-import { certificates, cliPath, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

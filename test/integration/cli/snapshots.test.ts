@@ -1,7 +1,8 @@
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
-import { certificates, cliPath, covey, peerArgs, plan, startFakePeer, useCertificates } from './run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, covey, peerArgs, plan, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
 

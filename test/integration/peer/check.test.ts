@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { cliPath } from '../../support/built-package.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 
 // Every test starts processes, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
-const cliPath = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
 let dockerConfig: string;
 let root: string;
 beforeAll(async () => {

@@ -4,7 +4,8 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from '../cli/run-cli.ts';
+import { cliPath } from '../../support/built-package.ts';
+import { certificates, covey, peerArgs, startFakePeer, useCertificates } from '../cli/run-cli.ts';
 
 useCertificates();
 

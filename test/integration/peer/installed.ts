@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { root } from '../../../lab/settings.ts';
 import { version } from '../../../src/lib/version.ts';
+import { builtPackage } from '../../support/built-package.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { certificates, peerArgs, startFakePeer } from '../cli/run-cli.ts';
 
@@ -24,7 +25,9 @@ export function useInstallDirectory(): void {
 
 /** Packs this checkout with npm and returns the path of the tarball. */
 export async function pack(): Promise<string> {
-  await run(['npm', 'pack', '--pack-destination', tempDir], { cwd: root });
+  // A build would empty `dist` while other tests read it.
+  const flags = builtPackage ? ['--ignore-scripts'] : [];
+  await run(['npm', 'pack', ...flags, '--pack-destination', tempDir], { cwd: root });
   return join(tempDir, `covey-${version}.tgz`);
 }
 

@@ -5,7 +5,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
 import { clusterCredentialDirs } from '../../../../src/config/live-settings.ts';
-import { cliPath } from '../../cli/run-cli.ts';
+import { cliPath } from '../../../support/built-package.ts';
 import {
   addMember,
   certificates,

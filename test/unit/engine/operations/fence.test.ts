@@ -80,14 +80,14 @@ describe('the lease of a lost master', () => {
   it('is not revoked before notBefore, and not at all if it is renewed by then', async () => {
     await put({});
     const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
-    const lock = { key: 'lock', guard: { op: 'check-session', key: 'lock', session: '' } as const };
+    const lock = { key: 'lock', ...consul.lock(() => false) } as Parameters<typeof revokeLease>[1];
     const revoking = revokeLease(
       { kv, node: 'node2', memory: unseen, time, withdraw: async () => 0 },
       lock,
       { ...fence, notBefore: 9_000 },
       signal,
     );
-    const refused = expect(revoking).rejects.toMatchObject({ code: 'refused' });
+    const refused = expect(revoking).rejects.toThrow('node1 has renewed its lease');
     await time.runTo(8_900);
     expect(lease()?.taken_by).toBeUndefined();
     await put({ counter: 4 });

@@ -21,9 +21,9 @@ import { createPeerChannels } from '../../../../../src/rpc/channels.ts';
 import { connectToPeer } from '../../../../../src/rpc/connection.ts';
 import type { RpcHandlers } from '../../../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../../../src/rpc/tls.ts';
+import { cliPath } from '../../../../support/built-package.ts';
 import { kv, useConsul } from '../../../../support/consul-fixture.ts';
 import { fakeContext } from '../../../../support/context.ts';
-import { cliPath } from '../../../cli/run-cli.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../../../peer/support.ts';
 
 const NODES = ['n1', 'n2', 'n3'] as const;

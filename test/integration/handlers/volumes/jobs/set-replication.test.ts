@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { adoptStep } from '../../../../../src/engine/actions/restore.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { newestCompleteSet } from '../../../../../src/volumes/sets.ts';
@@ -88,6 +88,35 @@ describe('the replication of snapshot sets', () => {
     await putJournal(kind, committed);
     expect(await round()).toBe(outcome);
     expect(await names(slave.store)).toHaveLength(count);
+  });
+
+  it('sends no set if a deploy has stopped the app while the snapshots were taken', async () => {
+    const { name, slave, sets, round, putJournal } = await setUpSetReplication();
+    const holder = { node: 'node3', operation: 'deploy', requestId: 'r', since: new Date().toISOString() };
+    const { create } = sets;
+    vi.spyOn(sets, 'create').mockImplementation(async (...args) => {
+      const lock = await locks.acquire(`lock/app/${name}`, holder, {
+        wait: false,
+        signal: AbortSignal.timeout(30_000),
+      });
+      cleanup.add(() => lock.release());
+      await putJournal('stop', false);
+      return await create(...args);
+    });
+    expect(await round()).toBe('soon');
+    expect(await names(slave.store)).toEqual([]);
+  });
+
+  it('does not send pending snapshots of different dates as a set', async () => {
+    const { store, slave, round, write, replicas } = await setUpSetReplication();
+    for (const volume of SET_VOLUMES)
+      await replicas.recordPending(volume, 'node2', {
+        snapshot: await store.snapshot(volume),
+        at: Date.now(),
+      });
+    await write('two');
+    await round();
+    expect(await newestSet(slave.store)).toEqual((await names(store)).slice(2));
   });
 
   it('creates no snapshots on a master that has been replaced', async () => {
