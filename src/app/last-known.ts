@@ -25,8 +25,8 @@ export const formatLastKnown = (known: KnownAppState): string => JSON.stringify(
 
 type Versioned = Pick<AppRecord, 'revision' | 'deploy_id' | 'previous_deploy_id' | 'deploy_date'>;
 
-/** Returns unix milliseconds, or slightly more. See `nextRevision`. */
-const revisionOf = ({ revision, deploy_date }: Versioned): number =>
+/** Returns unix milliseconds, or slightly more (`nextRevision`). A destroyed marker stores this value. */
+export const lastRevision = ({ revision, deploy_date }: Versioned): number =>
   revision ?? parseDeployDate(deploy_date) ?? 0;
 
 /**
@@ -36,22 +36,19 @@ const revisionOf = ({ revision, deploy_date }: Versioned): number =>
  * @param destroyed the last revision of a destroyed app with this name
  */
 export function nextRevision(now: number, before: Versioned | undefined, destroyed = 0): number {
-  return Math.max(now, (before === undefined ? 0 : revisionOf(before)) + 1, destroyed + 1);
+  return Math.max(now, (before === undefined ? 0 : lastRevision(before)) + 1, destroyed + 1);
 }
-
-/** Returns the revision for a destroyed marker, which invalidates all records up to that one. */
-export const lastRevision = (record: Versioned): number => revisionOf(record);
 
 /** Whether covey wrote `one` after `other`. A manual edit does not make a record newer or older. */
 export function isNewerRecord(one: Versioned, other: Versioned): boolean {
   // A manually rewritten record may lack the revision. That does not make it older.
   if (other.revision === undefined && other.deploy_id && one.deploy_id === other.deploy_id) return false;
-  if (one.revision !== other.revision) return revisionOf(one) > revisionOf(other);
+  if (one.revision !== other.revision) return lastRevision(one) > lastRevision(other);
   // A version without revisions wrote both records, or wrote the later one and copied the revision.
   if (one.deploy_id === other.deploy_id) return false;
   if (other.previous_deploy_id && other.previous_deploy_id === one.deploy_id) return false;
   if (one.previous_deploy_id && one.previous_deploy_id === other.deploy_id) return true;
-  return revisionOf({ ...one, revision: undefined }) > revisionOf({ ...other, revision: undefined });
+  return lastRevision({ ...one, revision: undefined }) > lastRevision({ ...other, revision: undefined });
 }
 
 /**
@@ -94,7 +91,7 @@ export function chooseRecordSource(
     const isLater =
       best?.record && other.record ? isNewerRecord(other.record, best.record) : best === undefined;
     const isDestroyed =
-      destroyed !== undefined && (other.record === undefined || revisionOf(other.record) <= destroyed);
+      destroyed !== undefined && (other.record === undefined || lastRevision(other.record) <= destroyed);
     if (isLater && !isDestroyed) best = other;
   }
   return best?.by;

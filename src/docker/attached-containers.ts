@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { asCoveyError } from '../lib/errors.ts';
 import type { OneOffTemplate } from './compose/one-off.ts';
-import { abortableUntilStarted, type RunDockerRequest } from './docker-call.ts';
+import { abortableUntilStarted, dialDocker, type RunDockerRequest } from './docker-call.ts';
 import { createExecSession, type ExecOptions, type ExecSession } from './exec.ts';
 
 /** The command of a one-off container. An empty value selects the service's default. */
@@ -190,9 +190,7 @@ function attachToContainer(docker: Docker, name: string, abortSignal: AbortSigna
     statusCodes: { 200: true, 404: 'no such container', 500: 'server error' },
     abortSignal,
   };
-  return new Promise((resolve, reject) => {
-    docker.modem.dial(request, (error, stream) => (error ? reject(error) : resolve(stream as Duplex)));
-  });
+  return dialDocker<Duplex>(docker, request);
 }
 
 /** Merges lists of `NAME=value`. Programs disagree on which of two equal names applies. */

@@ -69,6 +69,12 @@ interface Info {
 export const fetchDockerInfo = (docker: Docker, abortSignal: AbortSignal): Promise<Info> =>
   (docker as unknown as { info(options: object): Promise<Info> }).info({ abortSignal });
 
+/** Sends a request that the library's own methods cannot express. */
+export const dialDocker = <T>(docker: Docker, request: Parameters<Docker['modem']['dial']>[0]): Promise<T> =>
+  new Promise((resolve, reject) => {
+    docker.modem.dial(request, (error, result) => (error ? reject(error) : resolve(result as T)));
+  });
+
 const ERROR_CODE_BY_STATUS: Record<number, 'invalid' | 'not-found' | 'conflict'> = {
   400: 'invalid',
   404: 'not-found',

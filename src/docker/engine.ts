@@ -107,11 +107,9 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
   const earlyHealth = createEarlyHealth(docker, call);
   const list: typeof listContainers = async (...args) => earlyHealth.apply(await listContainers(...args));
 
-  const containers: Engine['containers'] = (options = {}) =>
-    call('list containers', options, (abortSignal) => list(docker, options, abortSignal));
-
   return {
-    containers,
+    containers: (options = {}) =>
+      call('list containers', options, (abortSignal) => list(docker, options, abortSignal)),
     activeContainers: (options) =>
       call('list containers', options, async (abortSignal) => {
         const listed = await docker.listContainers({ abortSignal });

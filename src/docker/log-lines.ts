@@ -6,6 +6,7 @@ import {
   callDocker,
   createItemStream,
   demuxFrames,
+  dialDocker,
   dockerError,
   type StreamName,
 } from './docker-call.ts';
@@ -87,22 +88,15 @@ function openLogStream(
   options: object,
   abortSignal: AbortSignal,
 ): Promise<Readable> {
-  return abortableUntilStarted(
-    abortSignal,
-    (requestSignal) =>
-      new Promise((resolve, reject) => {
-        docker.modem.dial(
-          {
-            path: `/containers/${id}/logs?`,
-            method: 'GET',
-            isStream: true,
-            statusCodes: { 200: true, 404: 'no such container', 500: 'server error' },
-            abortSignal: requestSignal,
-            options,
-          },
-          (error, response) => (error ? reject(error) : resolve(response as Readable)),
-        );
-      }),
+  return abortableUntilStarted(abortSignal, (requestSignal) =>
+    dialDocker<Readable>(docker, {
+      path: `/containers/${id}/logs?`,
+      method: 'GET',
+      isStream: true,
+      statusCodes: { 200: true, 404: 'no such container', 500: 'server error' },
+      abortSignal: requestSignal,
+      options,
+    }),
   );
 }
 

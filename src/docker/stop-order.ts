@@ -53,12 +53,8 @@ function dependenciesOf(container: Stoppable, containers: readonly Stoppable[]):
 }
 
 function reachableFrom(id: string, dependencies: ReadonlyMap<string, ReadonlySet<string>>): Set<string> {
-  const reached = new Set<string>();
-  const pending = [...(dependencies.get(id) ?? [])];
-  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-    if (reached.has(next)) continue;
-    reached.add(next);
-    pending.push(...(dependencies.get(next) ?? []));
-  }
+  const reached = new Set(dependencies.get(id));
+  // The loop also visits the entries that it adds.
+  for (const each of reached) for (const next of dependencies.get(each) ?? []) reached.add(next);
   return reached;
 }

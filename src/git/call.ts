@@ -16,8 +16,6 @@ export interface GitSettings {
   resolveTimeoutMs?: number;
   /** A transfer is aborted if an HTTP server sends nothing for this long. */
   idleTimeoutSeconds?: number;
-  /** The timeout of `checkout`. */
-  checkoutTimeoutMs?: number;
   /** Extra environment for git, such as `https_proxy`. */
   env?: Readonly<Record<string, string>>;
 }

@@ -1,13 +1,14 @@
-import { lstat, mkdir, mkdtemp, realpath, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
+import { lstat, mkdir, realpath, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isUploadCommit } from '../app/settings/upload-commit.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { hasCode, ignoreMissing, readIfExists } from '../lib/files.ts';
+import { hasCode, ignoreMissing, readIfExists, withTemporaryDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { matchesLfsPointer } from './lfs.ts';
 import { runLocalGit } from './local.ts';
+import { objectFormatFlag } from './names.ts';
 
 /** Disables all conversions: a commit may contain files that its own attributes would convert. */
 export const RAW_ATTRIBUTES = '* -text -ident -filter -working-tree-encoding\n';
@@ -225,27 +226,21 @@ async function withCommit<T>(
     ...runOptions,
     env: checkoutEnv(checkout),
   });
-  const scratch = await mkdtemp(path.join(tmpdir(), 'covey-git-'));
-  const env = {
-    GIT_DIR: scratch,
-    GIT_WORK_TREE: files,
-    GIT_OBJECT_DIRECTORY: path.join(gitDir, 'objects'),
-    // A changed file mode does not make a file worth keeping.
-    ...gitConfigEnv({ 'core.fileMode': 'false' }),
-  };
-  const git: CallGit = (args, options) =>
-    runCommand('git', args, { ...runOptions, ...options, env, label: `git ${args[0]}` });
-  const compare = async () => {
-    await git(['update-index', '-q', '--refresh', '--ignore-submodules']);
-    return listPaths(git, ...LIST_DIFFERENCES);
-  };
-  try {
-    await git([
-      'init',
-      '--quiet',
-      '--template=',
-      `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`,
-    ]);
+  return withTemporaryDirectory(path.join(tmpdir(), 'covey-git-'), async (scratch) => {
+    const env = {
+      GIT_DIR: scratch,
+      GIT_WORK_TREE: files,
+      GIT_OBJECT_DIRECTORY: path.join(gitDir, 'objects'),
+      // A changed file mode does not make a file worth keeping.
+      ...gitConfigEnv({ 'core.fileMode': 'false' }),
+    };
+    const git: CallGit = (args, options) =>
+      runCommand('git', args, { ...runOptions, ...options, env, label: `git ${args[0]}` });
+    const compare = async () => {
+      await git(['update-index', '-q', '--refresh', '--ignore-submodules']);
+      return listPaths(git, ...LIST_DIFFERENCES);
+    };
+    await git(['init', '--quiet', '--template=', objectFormatFlag(commit)]);
     await git(['read-tree', commit]);
     const attributes = path.join(scratch, 'info', 'attributes');
     await mkdir(path.dirname(attributes), { recursive: true });
@@ -256,10 +251,8 @@ async function withCommit<T>(
       await rm(attributes);
       differing = await compare();
     }
-    return await use({ git, commit, differing });
-  } finally {
-    await rm(scratch, { recursive: true });
-  }
+    return use({ git, commit, differing });
+  });
 }
 
 async function isDirectory(target: string): Promise<boolean> {

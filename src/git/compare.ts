@@ -1,9 +1,10 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runCommand, streamCommandOutput } from '../lib/command.ts';
+import { withTemporaryDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
-import { assertCommit } from './names.ts';
+import { assertCommit, objectFormatFlag } from './names.ts';
 
 /** A longer patch is cut off. */
 const MAX_PATCH_BYTES = 256 * 1024;
@@ -36,20 +37,16 @@ export async function compareCommits(
   const [from = '', to = ''] = commits;
   if (from === '') return { subjects: {}, patch: '', truncated: false };
   const signal = AbortSignal.any([callerSignal, AbortSignal.timeout(TIMEOUT_MS)]);
-  const scratch = await mkdtemp(join(tmpdir(), 'covey-git-'));
-  // git treats a file above the threshold as binary, and does not load it.
-  const env = {
-    GIT_DIR: scratch,
-    ...gitConfigEnv({ 'core.bigFileThreshold': '1m', 'core.quotePath': 'false' }),
-  };
-  const read = (...args: string[]) =>
-    readAtMost(streamCommandOutput('git', args, { env, signal, label: `git ${args[0]}` }));
-  try {
-    const format = from.length === 40 ? 'sha1' : 'sha256';
-    await runCommand('git', ['init', '--quiet', '--bare', '--template=', `--object-format=${format}`], {
-      env,
-      signal,
-    });
+  return withTemporaryDirectory(join(tmpdir(), 'covey-git-'), async (scratch) => {
+    // git treats a file above the threshold as binary, and does not load it.
+    const env = {
+      GIT_DIR: scratch,
+      ...gitConfigEnv({ 'core.bigFileThreshold': '1m', 'core.quotePath': 'false' }),
+    };
+    const read = (...args: string[]) =>
+      readAtMost(streamCommandOutput('git', args, { env, signal, label: `git ${args[0]}` }));
+    const init = ['init', '--quiet', '--bare', '--template=', objectFormatFlag(from)];
+    await runCommand('git', init, { env, signal });
     await writeFile(
       join(scratch, 'objects/info/alternates'),
       checkouts.map((dir) => `${join(dir, '.git/objects')}\n`),
@@ -69,9 +66,7 @@ export async function compareCommits(
     if (!withPatch || !(from in subjects && to in subjects)) return { subjects, patch: '', truncated: false };
     const { text: patch, truncated } = await read('diff-tree', '--patch', from, to, '--');
     return { subjects, patch, truncated };
-  } finally {
-    await rm(scratch, { recursive: true });
-  }
+  });
 }
 
 /** Returns the complete lines within the first `MAX_PATCH_BYTES` of the output. */

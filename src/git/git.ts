@@ -64,13 +64,14 @@ export interface Git {
   commitOf(dir: string): Promise<string>;
 }
 
+const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
 const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
 export function createGit(settings: GitSettings = {}): Git {
   const { allowFile = false } = settings;
   // If a firewall drops packets, only this timeout ends the wait, and each node that is tried adds
   // it. Listing the refs takes a second or two, even over slow SSH.
-  const { resolveTimeoutMs = 20_000, checkoutTimeoutMs = 30 * 60_000 } = settings;
+  const { resolveTimeoutMs = 20_000 } = settings;
   const git = createCallGit(settings);
   const localOnlyGit = createCallGit({ ...settings, protocols: ['file'] });
 
@@ -122,14 +123,14 @@ export function createGit(settings: GitSettings = {}): Git {
       const copy = await options.copy?.();
       if (copy === undefined) assertNotUploadAddress(repo);
       const source = { repo, branch, commit, ...(copy !== undefined && { copy }) };
-      const fetchOptions = { ...options, timeoutMs: checkoutTimeoutMs };
+      const fetchOptions = { ...options, timeoutMs: CHECKOUT_TIMEOUT_MS };
       await createReleaseDir(dir, (staging) => fetchTree(git, source, staging, fetchOptions));
       return commit;
     },
     async restore(savedGitDir, { branch, commit }, dir, options = {}) {
       await resetSettings(savedGitDir);
       const source = { repo: pathToFileURL(savedGitDir).href, branch, commit, kept: savedGitDir };
-      await fetchTree(localOnlyGit, source, dir, { ...options, timeoutMs: checkoutTimeoutMs });
+      await fetchTree(localOnlyGit, source, dir, { ...options, timeoutMs: CHECKOUT_TIMEOUT_MS });
     },
   };
 }

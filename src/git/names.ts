@@ -85,6 +85,10 @@ export function assertCommit(commit: string): void {
   });
 }
 
+/** Returns the flag of `git init` for a repository that can store this commit. */
+export const objectFormatFlag = (commit: string): string =>
+  `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
+
 /** Redacts the passwords and tokens of all URLs in a text, for errors and logs. */
 export function redactUrl(text: string): string {
   return text

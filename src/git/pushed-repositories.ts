@@ -14,7 +14,7 @@ import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
 import { removeDirAtomically } from '../lib/release-dirs.ts';
 import { runLocalGit } from './local.ts';
-import { assertCommit } from './names.ts';
+import { assertCommit, objectFormatFlag } from './names.ts';
 
 /** The directory in the releases root that has a bare repository for each pushed app. */
 const PUSHED_DIRECTORY = '.pushed';
@@ -120,7 +120,7 @@ export function createPushedRepositories(
   async function isAncestor(
     app: string,
     [earlier, later]: readonly [string, string],
-    options: { signal: AbortSignal; env?: Environment },
+    options: Pick<CommandOptions, 'env'> & { signal: AbortSignal },
   ): Promise<boolean> {
     const args = ['merge-base', '--is-ancestor', earlier, later];
     const { exitCode } = await git(app, args, { ...options, accept: [0, 1, 128] });
@@ -186,8 +186,14 @@ export function createPushedRepositories(
       }
       if ((await readLooseRef(app, PUSHED_REF))?.length !== commit.length) {
         await mkdir(dir, { recursive: true });
-        const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
-        const init = ['init', '--quiet', '--bare', '--template=', format, '--initial-branch=pushed'];
+        const init = [
+          'init',
+          '--quiet',
+          '--bare',
+          '--template=',
+          objectFormatFlag(commit),
+          '--initial-branch=pushed',
+        ];
         await git(app, init, { signal });
       }
       const previous = await latestCommit(app, signal);
@@ -246,29 +252,15 @@ export function createPushedRepositories(
       if (!(await has(app, commit, signal)))
         throw new CoveyError('not-found', `This node does not have commit ${commit} of ${app}.`);
       const hasBase = base !== '' && (await has(app, base, signal));
-      yield* packOf(commit, hasBase ? base : '', { cwd: pathOf(app), env: ISOLATED_ENV, signal });
+      const args = ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'];
+      // Git omits the files of `base` only if it is an ancestor, which an upload never is.
+      const input = `${commit}\n${hasBase ? `^${base}\n^${base}^{tree}\n` : ''}`;
+      const options = { cwd: pathOf(app), env: ISOLATED_ENV, signal, label: 'git pack-objects', input };
+      yield* streamCommandOutput('git', args, options);
     },
     remove: (app) => removeDirAtomically(root, pathOf(app)),
   };
 }
-
-type Environment = Readonly<Record<string, string>>;
-
-const packOf = (
-  commit: string,
-  base: string,
-  options: { cwd: string; env: Environment; signal: AbortSignal },
-) =>
-  streamCommandOutput(
-    'git',
-    ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'],
-    {
-      ...options,
-      label: 'git pack-objects',
-      // Git omits the files of `base` only if it is an ancestor, which an upload never is.
-      input: `${commit}\n${base === '' ? '' : `^${base}\n^${base}^{tree}\n`}`,
-    },
-  );
 
 const tooLarge = (maxBytes: number) =>
   new CoveyError(

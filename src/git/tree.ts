@@ -14,7 +14,7 @@ import {
 } from './call.ts';
 import { RAW_ATTRIBUTES } from './committed-files.ts';
 import { fetchLfs, LFS_DISABLED_CONFIG, moveLfsObjects } from './lfs.ts';
-import { redactUrl } from './names.ts';
+import { objectFormatFlag, redactUrl } from './names.ts';
 import { applyUploadManifest, restrictUploadRepository } from './upload-files.ts';
 
 interface Source {
@@ -76,8 +76,7 @@ export async function fetchTree(
   async function fetchRepository(source: Source, subpath: string): Promise<boolean> {
     const { url, commit, branch = 'master', copy } = source;
     const workTree = path.join(dir, subpath);
-    const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
-    const init = ['init', '--quiet', '--template=', format, `--initial-branch=${branch}`];
+    const init = ['init', '--quiet', '--template=', objectFormatFlag(commit), `--initial-branch=${branch}`];
     await call([...init, '--', workTree], REPRODUCIBLE);
     const gitDir = path.join(workTree, '.git');
     // Fetch into a temporary repository, because git stores timestamps and URLs with passwords.

@@ -51,7 +51,7 @@ export async function escapesDirectory(dir: string, file: string): Promise<boole
       if (resolved.pop() === undefined) return true;
       continue;
     }
-    const target = await readLinkTarget(path.join(dir, ...resolved, part));
+    const target = await readlink(path.join(dir, ...resolved, part)).catch(ignoreNonLink);
     if (target === undefined) {
       resolved.push(part);
       continue;
@@ -63,12 +63,6 @@ export async function escapesDirectory(dir: string, file: string): Promise<boole
   return false;
 }
 
-async function readLinkTarget(file: string): Promise<string | undefined> {
-  try {
-    return await readlink(file);
-  } catch (thrown) {
-    // The path is not a link.
-    if (hasCode(thrown, 'EINVAL', 'ENOENT', 'ENOTDIR')) return undefined;
-    throw thrown;
-  }
+function ignoreNonLink(thrown: unknown): undefined {
+  if (!hasCode(thrown, 'EINVAL', 'ENOENT', 'ENOTDIR')) throw thrown;
 }

@@ -116,11 +116,6 @@ interface BuildOptions {
   newest?: boolean | undefined;
 }
 
-interface NamingOptions {
-  /** Uses the names of Compose v1: `shop_web_1` and `shop_web`, not `shop-web-1`. */
-  underscores?: boolean | undefined;
-}
-
 /**
  * Runs `docker compose` for one project in a release directory. An abort terminates the command and
  * all its children.
@@ -191,7 +186,7 @@ export interface Compose {
    * Creates and starts the containers that are not running as declared, or all of them with
    * `forceRecreate`. Removes containers whose service no longer exists.
    */
-  up: ComposeCommand<NamingOptions & ServiceSelection & UpOptions>;
+  up: ComposeCommand<Pick<ComposeRunOptions, 'underscores'> & ServiceSelection & UpOptions>;
   /**
    * Scales each service to the given total number of containers, without recreating existing ones.
    * The `retained` containers keep their links, so that a later `up` does not recreate them either.

@@ -4,6 +4,7 @@ import type { LoadOptions } from './load-model.ts';
 export interface ComposeRunOptions
   extends Pick<CommandOptions, 'signal' | 'onLine' | 'env' | 'input' | 'timeoutMs' | 'redact'>,
     Pick<LoadOptions, 'profiles'> {
+  /** Uses the names of Compose v1: `shop_web_1` and `shop_web`, not `shop-web-1`. */
   underscores?: boolean | undefined;
 }
 

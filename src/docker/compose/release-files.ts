@@ -2,7 +2,14 @@ import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode, ignoreMissing, pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
+import {
+  hasCode,
+  ifExists,
+  ignoreMissing,
+  pathExists,
+  readIfExists,
+  writeIfChanged,
+} from '../../lib/files.ts';
 import { serializeModel } from './model.ts';
 import { PINNED_FILE } from './pinned.ts';
 import { readReleaseSettings } from './release-settings.ts';
@@ -246,9 +253,7 @@ export async function removeCoveyFiles(dir: string): Promise<void> {
   await removeMountPoints(dir);
   for (const name of [PINNED_FILE, LEGACY_FILE, ENV_FILE]) {
     const file = path.join(dir, name);
-    const stats = await lstat(file).catch((thrown) => {
-      if (!hasCode(thrown, 'ENOENT')) throw thrown;
-    });
+    const stats = await ifExists(lstat(file));
     if (!stats?.isFile()) continue;
     const text = name === ENV_FILE ? withoutCoveyLines(await readFile(file, 'utf8')) : '';
     if (text === '') await rm(file);

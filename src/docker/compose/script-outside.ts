@@ -3,19 +3,17 @@ import { runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { gitConfigEnv, TRUST_ANY_OWNER } from '../../lib/git-config.ts';
-import { dockerEnvironment } from './compose.ts';
+import { type ComposeSettings, dockerEnvironment } from './compose.ts';
 
 /** The timeout is long because an update script may dump and load a database. */
 export const SCRIPT_TIMEOUT_MS = 6 * 60 * MINUTE_MS;
 
-export interface ScriptCall {
+export interface ScriptCall extends Pick<ComposeSettings, 'dockerConfig' | 'clusterDockerConfig'> {
   releaseDir: string;
   /** The name of a file directly in the release directory. */
   script: string;
   args: readonly string[];
   project: string;
-  dockerConfig?: string;
-  clusterDockerConfig?: string;
   signal?: AbortSignal | undefined;
   onLine?: ((line: string) => void) | undefined;
   /** Default: `SCRIPT_TIMEOUT_MS`. */

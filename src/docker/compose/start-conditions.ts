@@ -17,10 +17,9 @@ const modelSchema = z.object({
 
 /** Returns the services that must be healthy or complete before Compose starts another one. */
 export function awaitedServicesOf(model: unknown): string[] {
-  const awaited = Object.values(modelSchema.safeParse(model).data?.services ?? {})
-    .flatMap((service) => Object.entries(service.depends_on ?? {}))
-    .filter(([, { condition = 'service_started' }]) => condition !== 'service_started');
-  return [...new Set(awaited.map(([name]) => name))].sort();
+  const conditions = [...startConditionsOf(model).values()].flat();
+  const awaited = conditions.filter(({ condition }) => condition !== 'service_started');
+  return [...new Set(awaited.map(({ service }) => service))].sort();
 }
 
 /** An entry of `depends_on`. */

@@ -1,9 +1,10 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { z } from 'zod';
 import { type CommandOptions, runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { withTemporaryDirectory } from '../../lib/files.ts';
 
 /**
  * Denies remote sources. BuildKit fetches the URL of an `ADD` from the node itself, which can reach
@@ -128,8 +129,7 @@ export async function buildStrictly(
   options: CommandOptions,
   buildx = 'docker-buildx',
 ): Promise<void> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'covey-build-'));
-  try {
+  await withTemporaryDirectory(path.join(tmpdir(), 'covey-build-'), async (dir) => {
     const file = path.join(dir, 'policy.json');
     await writeFile(file, JSON.stringify(SOURCE_POLICY));
     // With BUILDX_GIT_INFO, buildx would run git in the build context, using the configuration of
@@ -145,7 +145,5 @@ export async function buildStrictly(
         label: `docker buildx build (${each.service})`,
       });
     }
-  } finally {
-    await rm(dir, { recursive: true });
-  }
+  });
 }

@@ -74,21 +74,16 @@ export const startTimeoutMs = (config: unknown): number => 15 * 60_000 + totalHe
 export function totalHealthTimeoutMs(config: unknown): number {
   const { data } = healthchecks.safeParse(config);
   const services = Object.values(data?.services ?? {});
-  const sum = services.reduce((total, { healthcheck: check }) => {
-    if (!check || check.disable) return total;
-    const settings = {
+  let sum = 0;
+  for (const { healthcheck: check } of services) {
+    if (!check || check.disable) continue;
+    sum += worstCaseHealthMs({
+      start: parseDurationSeconds(check.start_period),
       interval: parseDurationSeconds(check.interval),
       timeout: parseDurationSeconds(check.timeout),
-    };
-    return (
-      total +
-      worstCaseHealthMs({
-        ...settings,
-        start: parseDurationSeconds(check.start_period),
-        retries: check.retries ?? 0,
-      })
-    );
-  }, 0);
+      retries: check.retries ?? 0,
+    });
+  }
   return Math.min(MAX_TIMEOUT_MS, sum);
 }
 

@@ -1,9 +1,14 @@
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { type DockerCallOptions, fetchDockerInfo, type RunDockerRequest } from '../docker-call.ts';
+import {
+  type DockerCallOptions,
+  dialDocker,
+  fetchDockerInfo,
+  type RunDockerRequest,
+} from '../docker-call.ts';
 import {
   builtImageName,
   IMPORTED_IMAGE_PREFIX,
@@ -107,19 +112,13 @@ const PRUNE_TIMEOUT_MS = 30 * 60_000;
 const LOAD_TIMEOUT_MS = 24 * 60 * 60_000;
 
 export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi {
-  async function inspectIfExists(name: string, options: DockerCallOptions | undefined) {
-    // The library's types have no signal here, but it accepts one.
-    const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
-    try {
-      return await call(`inspect image ${name}`, options, inspect);
-    } catch (thrown) {
-      const error = asCoveyError(thrown);
-      if (error.code === 'not-found') return undefined;
-      throw error;
-    }
-  }
+  const inspect = (name: string, options: DockerCallOptions | undefined) =>
+    call(`inspect image ${name}`, options, (abortSignal) =>
+      // The library's types have no signal here, but it accepts one.
+      docker.getImage(name).inspect({ abortSignal } as object),
+    );
   const image: ImageApi['image'] = async (name, options) => {
-    const found = await inspectIfExists(name, options);
+    const found = await inspect(name, options).catch(ignoreCode('not-found'));
     if (!found) return undefined;
     const { Id, RootFS, Architecture, RepoDigests } = found;
     return { id: Id, layers: RootFS.Layers ?? [], architecture: Architecture, digests: RepoDigests ?? [] };
@@ -131,7 +130,7 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
     imageId,
 
     async imageDetails(name, options) {
-      const found = await inspectIfExists(name, options);
+      const found = await inspect(name, options).catch(ignoreCode('not-found'));
       if (!found) return undefined;
       const { Metadata } = found as { Metadata?: { LastTagTime?: string } };
       return {
@@ -145,14 +144,12 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
     },
 
     async imageVolumes(name, options) {
-      const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
-      const { Config } = await call(`inspect image ${name}`, options, inspect);
+      const { Config } = await inspect(name, options);
       return Object.keys(Config?.Volumes ?? {}).sort();
     },
 
     async pulledAs(name, options) {
-      const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
-      const { RepoDigests, Config } = await call(`inspect image ${name}`, options, inspect);
+      const { RepoDigests, Config } = await inspect(name, options);
       // In containerd's store, a locally built image also has a digest for each of its tags.
       if (Config?.Labels?.[COMPOSE_PROJECT_LABEL] !== undefined) return undefined;
       const localPrefixes = [RETAINED_IMAGE_PREFIX, IMPORTED_IMAGE_PREFIX];
@@ -181,7 +178,7 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
         }));
       }),
 
-    pruneBuildCache(keepBytes, options) {
+    async pruneBuildCache(keepBytes, options) {
       // The library's `pruneBuilder` drops its parameters. API 1.48 has renamed `keep-storage`.
       const request = {
         path: '/build/prune?',
@@ -190,14 +187,8 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
         statusCodes: { 200: true, 500: 'server error' },
       };
       const prune = (abortSignal: AbortSignal) =>
-        new Promise<number>((resolve, reject) => {
-          docker.modem.dial({ ...request, abortSignal }, (error, result) =>
-            error
-              ? reject(error)
-              : resolve((result as { SpaceReclaimed?: number } | null)?.SpaceReclaimed ?? 0),
-          );
-        });
-      return call('prune the build cache', options, prune, PRUNE_TIMEOUT_MS);
+        dialDocker<{ SpaceReclaimed?: number } | null>(docker, { ...request, abortSignal });
+      return (await call('prune the build cache', options, prune, PRUNE_TIMEOUT_MS))?.SpaceReclaimed ?? 0;
     },
 
     storage: (options) =>
