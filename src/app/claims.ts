@@ -298,9 +298,10 @@ export function findMoveObstacle(
   if (before === undefined || before.master === master) return undefined;
   const theirs = `volume ${volume} also belongs to ${other.name}`;
   if (!fromReplicas) {
+    const owner = app.record.volumes.includes(volume) ? app.name : other.name;
     return {
       what: `${theirs}, and a move would separate the two apps`,
-      cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey volume clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME\`.`,
+      cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey volume clone ${owner} --volume ${volume} --to NAME\`.`,
     };
   }
   const isOnSameNode = other.record.master === master;
@@ -314,7 +315,7 @@ export function findMoveObstacle(
   if (isOnSameNode) {
     return {
       what: `${theirs}, which already uses it on ${master}`,
-      cure: `To use the data that ${other.name} has there, ${sharingAdvice(app.name)}. Then push that change, and fail over again with \`--from-replica\`. Otherwise, bring ${before.master} back online.`,
+      cure: `To use the data that ${other.name} has there, declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\` in the compose file of ${app.name}. Then push that change, and fail over again with \`--from-replica\`. Otherwise, bring ${before.master} back online.`,
     };
   }
   // Both apps used the same volume on the lost node, so a replica from either app has its data.
@@ -353,12 +354,4 @@ export function sharedVolumeWarning(
       fix: `In the compose file of ${appToChange}, declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\`.${next}`,
     }),
   ];
-}
-
-function sharingAdvice(appToChange: string): string {
-  return `declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\` in the compose file of ${appToChange}`;
-}
-
-function ownerOf(app: NamedRecord, other: NamedRecord, volume: string): string {
-  return app.record.volumes.includes(volume) ? app.name : other.name;
 }

@@ -296,7 +296,7 @@ function renderSite(
       ...site.closing,
       ...withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca),
     ];
-    return [{ addresses: addresses.map(addressWord), directives }];
+    return [{ addresses: addresses.map((address) => word(formatSiteAddress(address))), directives }];
   });
 }
 
@@ -306,10 +306,6 @@ function appMarkers({ name, protectedSites }: CaddyApp): Directive[] {
     directive(['vars', HOLD_MARKER_VARIABLE, holdId(name)]),
     ...(protectedSites ? [directive(['vars', PROTECTED_SITES_VARIABLE, protectedSites.join(' ')])] : []),
   ];
-}
-
-function addressWord(address: SiteAddress) {
-  return word(formatSiteAddress(address));
 }
 
 function bind(socket: string, before: readonly string[] = []): Directive {
@@ -399,7 +395,7 @@ function renderGlobals(
  * the challenges still arrive through the sockets.
  */
 function challengeHost(directives: readonly Directive[]): string[] {
-  const tlsDirectives = directives.filter(({ name }) => name.text === 'tls');
+  const tlsDirectives = tlsOf(directives);
   return tlsDirectives.length === 0 || tlsDirectives.some((tls) => argTexts(tls)[0] === 'internal')
     ? []
     : ['127.0.0.1'];

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { formatDuration, parseInterval, parseRetention } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { commandArguments, commandExtension } from './cron.ts';
+import { commandExtension, resolveCommand } from './cron.ts';
 import { refineWith } from './refine.ts';
 
 const commandSchema = z.looseObject({ service: z.string(), command: z.array(z.string()) });
@@ -69,17 +69,8 @@ export function parseBackupSettings(
       );
     return volume ? [[volume.full, ...path].join('/')] : [];
   });
-  const commandOf = (name: string, hook: typeof before) => {
-    if (!hook) return undefined;
-    const service = hook.service ?? services[0] ?? '';
-    if (hook.service === undefined && services.length > 1)
-      problems.push(
-        `x-covey: backup.${name}: \`service\` is required and must be one of ${services.join(', ')}`,
-      );
-    if (hook.service !== undefined && !services.includes(service))
-      problems.push(`x-covey: backup.${name}: the compose file has no service ${service}`);
-    return { service, command: commandArguments(hook.command) };
-  };
+  const commandOf = (name: string, hook: typeof before) =>
+    hook && resolveCommand(`backup.${name}`, hook, services, problems);
   const commands = { before: commandOf('before', before), after: commandOf('after', after) };
   if (after && !before) problems.push('x-covey: backup.after: requires a `before` command');
   if (before && !volumes.some(({ full, replicated }) => replicated && !exclusions.includes(full)))

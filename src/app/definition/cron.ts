@@ -42,8 +42,20 @@ export const commandExtension = z.union(
   { error: COMMAND_ERROR },
 );
 
-export const commandArguments = (command: z.output<typeof commandExtension>): string[] =>
-  typeof command === 'string' ? ['sh', '-c', command] : command;
+/** Returns the service and the arguments of the command at `path` in `x-covey`, and adds its problems. */
+export function resolveCommand(
+  path: string,
+  { service: chosen, command }: { service?: string | undefined; command: z.output<typeof commandExtension> },
+  services: readonly string[],
+  problems: string[],
+): { service: string; command: string[] } {
+  if (chosen === undefined && services.length > 1)
+    problems.push(`x-covey: ${path}: \`service\` is required and must be one of ${services.join(', ')}`);
+  if (chosen !== undefined && !services.includes(chosen))
+    problems.push(`x-covey: ${path}: the compose file has no service ${chosen}`);
+  const argv = typeof command === 'string' ? ['sh', '-c', command] : command;
+  return { service: chosen ?? services[0] ?? '', command: argv };
+}
 
 /** The schema of `x-covey.cron` in the compose file, which maps names to jobs. */
 export const cronExtension = z.record(
@@ -63,19 +75,12 @@ export function parseCronJobs(
   const problems: string[] = [];
   if (Object.keys(declared).length > MAX_JOBS)
     problems.push(`x-covey: cron: an app can have at most ${MAX_JOBS} cron jobs`);
-  const cron = Object.entries(declared).map(([name, { service: chosen, command, ...times }]) => {
-    const service = chosen ?? services[0] ?? '';
+  const cron = Object.entries(declared).map(([name, { service, command, ...times }]) => {
     if (!/^[\w.-]{1,40}$/.test(name))
       problems.push(
         `x-covey: cron.${name}: the name must consist of at most 40 letters, digits, ".", "_" and "-"`,
       );
-    if (chosen === undefined && services.length > 1)
-      problems.push(
-        `x-covey: cron.${name}: \`service\` is required and must be one of ${services.join(', ')}`,
-      );
-    if (chosen !== undefined && !services.includes(chosen))
-      problems.push(`x-covey: cron.${name}: the compose file has no service ${chosen}`);
-    return { name, ...times, service, command: commandArguments(command) };
+    return { name, ...times, ...resolveCommand(`cron.${name}`, { service, command }, services, problems) };
   });
   return { cron, problems };
 }

@@ -217,17 +217,15 @@ function volumesOf(config: ComposeConfig, source: ReleaseSource): ReleaseVolume[
     const driver = volume?.driver ?? 'local';
     const isOurs = driver === source.driver;
     const ofEach = isOurs && isPerNodeVolume(config, short);
-    return [
-      {
-        short,
-        full: volumeName(source.project, short, volume ?? null),
-        driver,
-        replicated: isOurs && !ofEach,
-        ...(ofEach && { ofEach }),
-        labels: volume?.labels ?? {},
-        ...describeVolumeOptions(volume?.driver_opts),
-      },
-    ];
+    return {
+      short,
+      full: volumeName(source.project, short, volume ?? null),
+      driver,
+      replicated: isOurs && !ofEach,
+      ...(ofEach && { ofEach }),
+      labels: volume?.labels ?? {},
+      ...describeVolumeOptions(volume?.driver_opts),
+    };
   });
 }
 

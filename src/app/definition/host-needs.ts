@@ -207,15 +207,13 @@ export function portsOf({ services }: ComposeConfig): PublishedPort[] {
     const declared = (definition.ports ?? []).flatMap(({ published, protocol, host_ip: address }) => {
       const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
       if (from === '' || Number(from) === 0) return [];
-      const numbers = { from: Number(from), to: Number(to) };
-      return [
-        {
-          service,
-          ...numbers,
-          protocol: protocol ?? 'tcp',
-          address: (address ?? '').replace(/^\[|\]$/g, ''),
-        },
-      ];
+      return {
+        service,
+        from: Number(from),
+        to: Number(to),
+        protocol: protocol ?? 'tcp',
+        address: (address ?? '').replace(/^\[|\]$/g, ''),
+      };
     });
     return Array.from({ length: serviceReplicas(definition) }, () => declared).flat();
   });

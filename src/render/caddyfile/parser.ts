@@ -61,11 +61,7 @@ function tokenStream(tokens: readonly CaddyfileToken[]): Stream {
   let index = 0;
   return {
     peek: () => tokens[index],
-    next() {
-      const token = tokens[index];
-      index += 1;
-      return token;
-    },
+    next: () => tokens[index++],
   };
 }
 

@@ -1,5 +1,5 @@
 import { compareCodeUnits } from './domains.ts';
-import { type BindPortRange, parseBindPorts } from './line.ts';
+import { parseBindPorts } from './line.ts';
 import {
   backendName,
   frontendBinds,
@@ -72,7 +72,8 @@ function* claimsOf(
     for (const bind of frontendBinds(frontend)) {
       const ranges = parseBindPorts(bind);
       if (typeof ranges === 'string') continue;
-      for (const value of portsOf(ranges)) yield { kind: 'bind', value };
+      for (const [first, last] of ranges)
+        for (let port = first; port <= last; port += 1) yield { kind: 'bind', value: String(port) };
     }
   }
 }
@@ -80,10 +81,4 @@ function* claimsOf(
 /** Removes the port, because sites are selected by host regardless of the port (`claimOf`). */
 function withoutPort(url: string): string {
   return url.replace(/^(https?:\/\/(?:\[[^\]]*\]|[^/:]*)):\d+/, '$1');
-}
-
-function* portsOf(ranges: readonly BindPortRange[]): Iterable<string> {
-  for (const [first, last] of ranges) {
-    for (let port = first; port <= last; port += 1) yield String(port);
-  }
 }

@@ -99,9 +99,6 @@ export function renderDomainMap<App extends RoutedApp>(input: {
   const apps = new Map<string, App>();
   /** Shared hosts whose apps are not all balanced over the same nodes. */
   const onMasterOnly = new Set<string>();
-  const claim = (host: string, backend: string) => {
-    if (!map.has(host)) map.set(host, backend);
-  };
   for (const app of input.apps.toSorted((a, b) => compareCodeUnits(a.name, b.name))) {
     for (const host of hosts(app)) {
       const other = apps.get(host);
@@ -117,7 +114,8 @@ export function renderDomainMap<App extends RoutedApp>(input: {
   for (const app of input.apps)
     for (const { host } of app.sharedHosts ?? []) map.set(relayHost(app.name, host), backendOf(app, host));
   for (const swarm of (input.swarm ?? []).toSorted((a, b) => compareCodeUnits(a.key, b.key))) {
-    for (const host of hostsOfDomains(`swarm/${swarm.key}`, swarm.domains)) claim(host, swarmBackend);
+    for (const host of hostsOfDomains(`swarm/${swarm.key}`, swarm.domains))
+      if (!map.has(host)) map.set(host, swarmBackend);
   }
   const entries = [...map].sort(([a], [b]) => compareCodeUnits(a, b));
   return {

@@ -82,7 +82,7 @@ function normalizeSpaces(text: string): string {
 const INCLUDES_LOOPBACK = /^(?:ipv4@)?(?:\*|0\.0\.0\.0|127\.0\.0\.1|localhost|):[\d-]+$/;
 
 /** The first and last port of one address in a `bind` line. */
-export type BindPortRange = readonly [first: number, last: number];
+type BindPortRange = readonly [first: number, last: number];
 
 /**
  * Parses the ports in the arguments of a `bind` line, such as `*:2222`, `:::25,:::587 v4v6` or

@@ -101,10 +101,7 @@ export function createHaproxyLine(words: readonly string[], context: HaproxyLine
   let at = 0;
   return {
     ...context,
-    next: () => {
-      at += 1;
-      return words[at - 1] ?? '';
-    },
+    next: () => words[at++] ?? '',
     peek: () => words[at],
   };
 }

@@ -1,5 +1,6 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import { isTimeZoneFile } from '../data/classify.ts';
 import type { ProjectModel, ProjectService } from '../model.ts';
 import { isOnClusterNetwork } from './networks.ts';
 import { isStartedService } from './services.ts';
@@ -12,8 +13,6 @@ const TUNING_KEYS = `blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu
 const NOTICEABLE_KEYS = ['dns', 'dns_opt', 'dns_search', 'domainname', 'mac_address'];
 
 const PROXY_LABEL = /^(traefik|caddy|haproxy)([._]|$)/;
-
-const TIME_ZONE_FILES = ['/etc/localtime', '/etc/timezone'];
 
 /** Removes the settings that tenants may not use and that an app does not depend on. */
 export function dropForbiddenTenantKeys(model: ProjectModel): Problem[] {
@@ -49,9 +48,7 @@ function dropNoticeableKeys(model: ProjectModel, service: ProjectService): strin
 
 function dropTimeZoneMounts(service: ProjectService): string[] {
   const mounts = service.volumes ?? [];
-  const dropped = mounts.filter(
-    ({ type, source }) => type === 'bind' && TIME_ZONE_FILES.includes(source ?? ''),
-  );
+  const dropped = mounts.filter(({ type, source }) => type === 'bind' && isTimeZoneFile(source ?? ''));
   if (dropped.length > 0) service.volumes = mounts.filter((mount) => !dropped.includes(mount));
   return dropped.map(({ source }) => `the mount of ${source}`);
 }
