@@ -11,9 +11,9 @@ import {
   type RunDockerRequest,
 } from './docker-call.ts';
 import { createEarlyHealth, type EarlyHealthApi } from './early-health.ts';
-import { type ExecSettings, execInContainer, type InteractiveExec, openExec } from './exec.ts';
+import { type ExecOptions, type ExecSession, type ExecSettings, execInContainer, openExec } from './exec.ts';
 import { createImageApi, type ImageApi } from './images/images.ts';
-import { type LogApi, streamLogLines } from './log-lines.ts';
+import { type LogLine, type LogOptions, streamLogLines } from './log-lines.ts';
 import { createNetworkApi, type NetworkApi } from './networks.ts';
 
 export type { Container };
@@ -26,8 +26,6 @@ export type { Container };
  */
 export interface Engine
   extends ImageApi,
-    LogApi,
-    InteractiveExec,
     ContainerControls,
     NetworkApi,
     EarlyHealthApi,
@@ -58,6 +56,13 @@ export interface Engine
   writtenBytes(project: string, options?: DockerCallOptions & { timeoutMs?: number }): Promise<number>;
   /** Returns the last lines of a container's log, with stdout and stderr combined. */
   logs(id: string, options: DockerCallOptions & { lines: number; since?: Date }): Promise<string>;
+  /**
+   * Yields the last `tail` lines since `since`, oldest first. With `follow`, it continues until the
+   * container stops. Lines are read from Docker on demand. Throws if the signal aborts.
+   */
+  logLines(id: string, options: LogOptions): AsyncGenerator<LogLine, void>;
+  /** Starts an interactive command. Only its start has a timeout. */
+  openExec(id: string, options: ExecOptions): Promise<ExecSession>;
   /**
    * Runs a command in a container. Without `tailBytes`, its output is limited to 16 MiB. An abort
    * only stops waiting, because Docker cannot terminate the command.

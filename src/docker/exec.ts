@@ -47,11 +47,6 @@ export interface ExecSession {
   close(): void;
 }
 
-/** Interactive commands. Only their start has a timeout. Errors: as `Engine`. */
-export interface InteractiveExec {
-  openExec(id: string, options: ExecOptions): Promise<ExecSession>;
-}
-
 const START_TIMEOUT_MS = 30_000;
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';

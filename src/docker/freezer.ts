@@ -71,6 +71,9 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
     loss: logStateLoss(logger, 'a container that was frozen stays frozen until the next snapshot of its app'),
   });
 
+  const frozenExcept = (targets: readonly FreezerCgroup[]) =>
+    frozen.value().filter((one) => !targets.some((each) => each.directory === one.directory));
+
   async function thaw(targets: readonly FreezerCgroup[]): Promise<void> {
     const allowed = targets.filter((cgroup) => !deps.isFenced?.(containerIdOf(cgroup)));
     const outcomes = await Promise.allSettled(allowed.map(thawCgroup));
@@ -79,8 +82,7 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
       const message = `Cannot thaw a container after a snapshot: ${asCoveyError(failure.reason).message}`;
       throw new CoveyError('failed', message, { hint: 'Run `docker restart covey-peer` on the node.' });
     }
-    const isThawed = (cgroup: FreezerCgroup) => targets.some((each) => each.directory === cgroup.directory);
-    await logFailedWrite(logger, frozen.set(frozen.value().filter((cgroup) => !isThawed(cgroup))));
+    await logFailedWrite(logger, frozen.set(frozenExcept(targets)));
   }
 
   async function locate(containers: readonly Container[], signal: AbortSignal): Promise<FreezerCgroup[]> {
@@ -109,10 +111,7 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
     try {
       const targets = await locate(containers, signal);
       await avoidHealthChecks(containers, signal);
-      const others = frozen
-        .value()
-        .filter((one) => !targets.some((each) => each.directory === one.directory));
-      await frozen.set([...others, ...targets]);
+      await frozen.set([...frozenExcept(targets), ...targets]);
       return { targets, problem: null };
     } catch (thrown) {
       signal.throwIfAborted();

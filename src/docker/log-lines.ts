@@ -32,15 +32,6 @@ export interface LogOptions {
   name?: string;
 }
 
-/** Streams container logs. Errors and timeouts: as `Engine`. */
-export interface LogApi {
-  /**
-   * Yields the last `tail` lines since `since`, oldest first. With `follow`, it continues until the
-   * container stops. Lines are read from Docker on demand. Throws if the signal aborts.
-   */
-  logLines(id: string, options: LogOptions): AsyncGenerator<LogLine, void>;
-}
-
 const MAX_LINE_BYTES = 64 * 1024;
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;

@@ -1,3 +1,4 @@
+import { DEFAULT_GRACE_SECONDS } from './compose/timeouts.ts';
 import type { Container } from './containers.ts';
 
 export type Stoppable = Pick<Container, 'id' | 'service' | 'dependsOn' | 'oneOff'>;
@@ -20,8 +21,6 @@ export function stopOrder(containers: readonly Stoppable[]): Map<string, readonl
     }),
   );
 }
-
-const DEFAULT_GRACE_SECONDS = 10;
 
 /**
  * Returns the extra seconds, beyond Docker's default grace period, that the containers may need to

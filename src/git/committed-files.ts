@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isUploadCommit } from '../app/settings/upload-commit.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
-import { asCoveyError } from '../lib/errors.ts';
+import { ignoreCode } from '../lib/errors.ts';
 import { hasCode, ignoreMissing, readIfExists, withTemporaryDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { matchesLfsPointer } from './lfs.ts';
@@ -65,11 +65,9 @@ export async function removeCommittedFiles(
   { signal, ...writers }: Writers & { signal: AbortSignal },
 ): Promise<boolean> {
   const found = await findRecreatable({ files: dir, gitDir: path.join(dir, '.git') }, writers, signal).catch(
-    (thrown) => {
-      if (asCoveyError(thrown).code !== 'failed') throw thrown;
-      return undefined; // The repository is damaged, so all files are kept.
-    },
+    ignoreCode('failed'),
   );
+  // All files are also kept if the repository is damaged.
   if (found === undefined) return false;
   for (let from = 0; from < found.length; from += REMOVE_BATCH_SIZE)
     await Promise.all(found.slice(from, from + REMOVE_BATCH_SIZE).map(remove));

@@ -3,9 +3,9 @@ import { createReadStream } from 'node:fs';
 import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { CommandResult } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { pathExists } from '../lib/files.ts';
+import type { CallGitInRepository } from './call.ts';
 
 /** Settings that make git check out Git LFS pointers instead of the files' contents. */
 export const LFS_DISABLED_CONFIG = {
@@ -27,25 +27,19 @@ const LFS_ENABLED_CONFIG = {
 /** The start of a pointer file, according to the Git LFS specification. */
 const POINTER_PREFIX = 'version https://git-lfs.github.com/spec/';
 
-/** Runs git with these settings in the repository whose working tree is `dir`. */
-type CallGitWithConfig = (
-  args: readonly string[],
-  config?: Readonly<Record<string, string>>,
-) => Promise<CommandResult>;
-
 /**
  * Replaces the Git LFS pointers in `dir` with their contents.
  * Errors: `unavailable` if git-lfs is missing or no server provides the content, `not-found` if the
  * server does not have an object, `invalid` for a broken pointer.
  */
-export async function fetchLfs(git: CallGitWithConfig, dir: string, name: string): Promise<void> {
+export async function fetchLfs(git: CallGitInRepository, dir: string, name: string): Promise<void> {
   const pointers = await pointersIn(git, dir);
   const [first] = pointers;
   if (first === undefined) return;
   const description = `${first}${pointers.length > 1 ? ` and ${pointers.length - 1} more` : ''}`;
   try {
     // A release needs all files, including those that .lfsconfig excludes for developers.
-    await git(['lfs', 'pull', '--include=', '--exclude='], LFS_ENABLED_CONFIG);
+    await git(['lfs', 'pull', '--include=', '--exclude='], { config: LFS_ENABLED_CONFIG });
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (error.code !== 'failed' && error.code !== 'timeout') throw error;
@@ -89,7 +83,7 @@ export async function moveLfsObjects(from: string, to: string): Promise<void> {
 }
 
 /** Returns the files that are tracked by Git LFS and still contain a pointer. */
-async function pointersIn(git: CallGitWithConfig, dir: string): Promise<string[]> {
+async function pointersIn(git: CallGitInRepository, dir: string): Promise<string[]> {
   const { stdout } = await git(['ls-files', '-z', '--', ':(attr:filter=lfs)']);
   const pointers: string[] = [];
   for (const file of stdout.split('\0')) {
@@ -113,11 +107,7 @@ export async function matchesLfsPointer(file: string, pointer: string): Promise<
 
 async function startsWith(file: string, text: string): Promise<boolean> {
   if (!(await lstat(file)).isFile()) return false;
-  const handle = await open(file);
-  try {
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(text.length), 0, text.length, 0);
-    return buffer.toString('latin1', 0, bytesRead) === text;
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(file);
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(text.length), 0, text.length, 0);
+  return buffer.toString('latin1', 0, bytesRead) === text;
 }

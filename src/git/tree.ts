@@ -131,7 +131,7 @@ export async function fetchTree(
     }
     await checkoutGit(['read-tree', '-u', '--reset', commit]);
     if (allows) await assertLfsAllowed(checkoutGit, commit, allows);
-    await fetchLfs((args, config = {}) => checkoutGit(args, { config }), workTree, source.name);
+    await fetchLfs(checkoutGit, workTree, source.name);
     await moveLfsObjects(scratch, gitDir);
     const hasSubmodules = await pathExists(path.join(workTree, '.gitmodules'));
     if (hasSubmodules) {

@@ -5,7 +5,7 @@ import { z } from 'zod';
 const MAX_TIMEOUT_MS = 20 * 86_400_000;
 
 /** Docker's defaults. Durations are in seconds. */
-const DEFAULT_GRACE_SECONDS = 10;
+export const DEFAULT_GRACE_SECONDS = 10;
 const DEFAULT_HEALTH_CHECK = { interval: 30, timeout: 30, retries: 3 };
 
 const NANOSECONDS_PER_SECOND = 1e9;

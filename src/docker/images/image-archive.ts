@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { pack } from 'tar-stream';
 import { CoveyError } from '../../lib/errors.ts';
+import { unlessAborted } from '../../lib/unless-aborted.ts';
 
 export interface LayerFile {
   digest: string;
@@ -66,14 +67,8 @@ export function startImageLoad(
   async function awaitWrite(write: (callback: (error?: Error | null) => void) => void): Promise<void> {
     responded.signal.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const onResponse = () => reject(responded.signal.reason);
-    responded.signal.addEventListener('abort', onResponse, { once: true });
     write((error) => (error ? reject(error) : resolve()));
-    try {
-      await promise;
-    } finally {
-      responded.signal.removeEventListener('abort', onResponse);
-    }
+    await unlessAborted(promise, responded.signal);
   }
 
   return {

@@ -314,17 +314,10 @@ function createFileReader(dir: string): (name: string, offset: number, length: n
     // The files of a directory are consecutive in an archive, so caching one check is enough.
     if (parent !== last.parent) last = { parent, inside: checkInside(parent) };
     await last.inside;
-    const file = await open(Buffer.from(path, 'latin1'), constants.O_RDONLY | constants.O_NOFOLLOW);
-    try {
-      const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
-      if (bytesRead === length) return buffer;
-      throw new CoveyError(
-        'failed',
-        `The file ${path} is shorter than the size that its image layer records.`,
-      );
-    } finally {
-      await file.close();
-    }
+    await using file = await open(Buffer.from(path, 'latin1'), constants.O_RDONLY | constants.O_NOFOLLOW);
+    const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
+    if (bytesRead === length) return buffer;
+    throw new CoveyError('failed', `The file ${path} is shorter than the size that its image layer records.`);
   };
 }
 

@@ -6,7 +6,7 @@ import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import { SUMMARY_KEY } from '../../../app/settings/summary.ts';
 import type { AppVariable, VariableSet } from '../../../app/settings/variables.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { CoveyError, ignoreCode } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { readKeptMounts, withKeptMounts } from '../kept-mounts.ts';
@@ -256,18 +256,14 @@ async function withInactiveServices(
 ): Promise<ProjectModel> {
   const inactive = [...scan.declaredProfiles].filter((name) => !scan.profiles.includes(name));
   if (inactive.length === 0 || scan.profiles.includes('*')) return active;
-  const loadIfValid = (profiles: readonly string[]) =>
-    load(profiles).then(
-      (model) => [model],
-      (thrown) => (asCoveyError(thrown).code === 'invalid' ? [] : Promise.reject(thrown)),
-    );
-  const models: ProjectModel[] = await loadIfValid(inactive);
-  if (models.length === 0 && inactive.length > 1)
-    for (const name of inactive) models.push(...(await loadIfValid([name])));
+  const loadIfValid = (profiles: readonly string[]) => load(profiles).catch(ignoreCode('invalid'));
+  const models = [await loadIfValid(inactive)];
+  if (models[0] === undefined && inactive.length > 1)
+    for (const name of inactive) models.push(await loadIfValid([name]));
   const merged = { ...active };
   for (const model of models)
     for (const section of ['services', 'networks', 'volumes', 'secrets', 'configs'])
-      if (model[section]) merged[section] = { ...Object(model[section]), ...Object(merged[section]) };
+      if (model?.[section]) merged[section] = { ...Object(model[section]), ...Object(merged[section]) };
   return merged;
 }
 

@@ -9,7 +9,5 @@ const TMPFS_DIR = '/dev/shm';
 /** Runs `work` with a private directory for files that contain values, and deletes it afterwards. */
 export async function withScratchDirectory<T>(work: (directory: string) => Promise<T>): Promise<T> {
   const parent = await realpath((await isDirectory(TMPFS_DIR)) ? TMPFS_DIR : tmpdir());
-  return await withTemporaryDirectory(join(parent, 'covey-values-'), async (directory) => {
-    return await work(directory);
-  });
+  return withTemporaryDirectory(join(parent, 'covey-values-'), work);
 }

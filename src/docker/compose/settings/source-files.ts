@@ -29,16 +29,12 @@ function ignoreUnreadable(thrown: unknown): undefined {
 
 /** Returns the format of a database by its first bytes, or undefined for any other file. */
 export async function readDatabaseFormat(file: string): Promise<DataFileFormat | undefined> {
-  const handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK).catch(ignoreUnreadable);
+  await using handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK).catch(ignoreUnreadable);
   if (handle === undefined) return undefined;
-  try {
-    if (!(await handle.stat()).isFile()) return undefined;
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
-    const header = buffer.toString('latin1', 0, bytesRead);
-    return SIGNATURES.find(({ offset, bytes }) => header.startsWith(bytes, offset))?.format;
-  } finally {
-    await handle.close();
-  }
+  if (!(await handle.stat()).isFile()) return undefined;
+  const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
+  const header = buffer.toString('latin1', 0, bytesRead);
+  return SIGNATURES.find(({ offset, bytes }) => header.startsWith(bytes, offset))?.format;
 }
 
 /**
