@@ -13,7 +13,7 @@ import { createWarning, readProgressWarning } from '../lib/warnings.ts';
 import { type ClusterCalls, isUnknownCall } from './calls.ts';
 import type { DrainMove } from './drain-plan.ts';
 import { planDrainWithReadySlaves } from './drain-slaves.ts';
-import { planWarningFields, warningAsProgress } from './warnings.ts';
+import { warningAsProgress, workflowPlan } from './warnings.ts';
 import { withdrawTraffic } from './withdraw-traffic.ts';
 
 interface DrainOptions {
@@ -176,26 +176,9 @@ export async function planDrainOperation(
     title: stepTitle(move),
     afterCommit: false,
   }));
-  return {
-    plan: {
-      app: node,
-      operation: 'drain',
-      purpose: '',
-      newMaster: '',
-      commit: '',
-      runningCommit: '',
-      snapshots: [],
-      target: '',
-      from: '',
-      expected: null,
-      summary: null,
-      services: [],
-      steps: [{ ...preparationStep(node), afterCommit: false }, ...steps],
-      ...planWarningFields(warnings),
-    },
-    moves,
-    unplaced: unplaced.map(({ app }) => app),
-  };
+  const preparation = { ...preparationStep(node), afterCommit: false };
+  const plan = workflowPlan({ app: node, operation: 'drain', steps: [preparation, ...steps] }, warnings);
+  return { plan, moves, unplaced: unplaced.map(({ app }) => app) };
 }
 
 const stepTitle = ({ app, from, to }: DrainMove): string =>

@@ -6,14 +6,13 @@ import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { AppReply__Output as AppReply } from '../generated/covey/v1/AppReply.ts';
 import type { AppsReply__Output as AppsReply } from '../generated/covey/v1/AppsReply.ts';
 import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/NodesReply.ts';
-import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { ClusterCalls } from './calls.ts';
 import { DEFAULT_DRILL_RATE, type Drill, drillSitesOf, drillTargetsOf, planDrill } from './drill-plan.ts';
 import { type DrillDriver, moveBackAfterDrill, runDrill } from './drill-run.ts';
-import { planWarningFields, warningAsProgress } from './warnings.ts';
+import { warningAsProgress, workflowPlan } from './warnings.ts';
 
 /** The interval between progress updates, and the initial width of a bucket. */
 const UPDATE_INTERVAL_MS = 1_000;
@@ -92,22 +91,8 @@ export async function planDrillOperation(
     afterCommit: false,
   }));
   const message = `The drill sends ${DEFAULT_DRILL_RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
-  const plan: Plan = {
-    app: name,
-    operation: 'drill',
-    purpose: '',
-    newMaster: '',
-    commit: '',
-    runningCommit: '',
-    steps,
-    snapshots: [],
-    target: '',
-    from: '',
-    expected: null,
-    summary: null,
-    services: [],
-    ...planWarningFields([createWarning('drill-load', { app: name, message })]),
-  };
+  const warning = createWarning('drill-load', { app: name, message });
+  const plan = workflowPlan({ app: name, operation: 'drill', steps }, [warning]);
   return { plan, drill, app, targets: drillTargetsOf(drill, sites, nodes) };
 }
 

@@ -23,6 +23,27 @@ export const planWarningFields = (
   acceptedWarnings: [],
 });
 
+/** Returns the plan of a drain or a drill. */
+export const workflowPlan = (
+  { app, operation, steps }: Pick<Plan, 'app' | 'operation' | 'steps'>,
+  warnings: readonly Problem[],
+): Plan => ({
+  app,
+  operation,
+  purpose: '',
+  newMaster: '',
+  commit: '',
+  runningCommit: '',
+  snapshots: [],
+  target: '',
+  from: '',
+  expected: null,
+  summary: null,
+  services: [],
+  steps,
+  ...planWarningFields(warnings),
+});
+
 export const warningAsProgress = (app: string, warning: Problem): Progress => ({
   plan: null,
   step: null,

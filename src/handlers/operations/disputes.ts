@@ -55,14 +55,12 @@ export function recordsHandler(
   return async (_, { signal }) => ({
     records: await Promise.all(
       disputesOf(deps.memory.view()).map(async (dispute) => {
+        const record = toDisputedRecord(dispute);
         try {
-          return {
-            ...toDisputedRecord(dispute),
-            volumes: await surveyDisputedVolumes(deps, dispute, signal),
-          };
+          return { ...record, volumes: await surveyDisputedVolumes(deps, dispute, signal) };
         } catch (thrown) {
           signal.throwIfAborted();
-          return { ...toDisputedRecord(dispute), volumesProblem: asCoveyError(thrown).message };
+          return { ...record, volumesProblem: asCoveyError(thrown).message };
         }
       }),
     ),

@@ -76,12 +76,11 @@ export async function listAppReleases(
 ): Promise<{ problem: string; releases: PastReleaseMessage[] }> {
   const stored = await loadReleases(deps.kv, app, signal);
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.observe)]);
+  const request = releaseInventoryRequest(app, stored);
   let masterReply: NodeSnapshotsReply = {};
   let problem = '';
   try {
-    masterReply = await deps
-      .peer(record.master)
-      .Snapshots(releaseInventoryRequest(app, stored), { signal: deadline });
+    masterReply = await deps.peer(record.master).Snapshots(request, { signal: deadline });
   } catch (thrown) {
     problem = `${record.master}: ${asCoveyError(thrown).message}`;
   }
@@ -93,12 +92,7 @@ export async function listAppReleases(
   const holders = await findImagesByNode(deps, lookup, { ids, here });
   const isMissing = (name: string) => problem === '' && !masterReply.snapshots?.includes(name);
   const elsewhere = snapshotsOfReleases(stored).some(isMissing)
-    ? await querySnapshotsElsewhere(
-        deps,
-        { name: app, record },
-        releaseInventoryRequest(app, stored).volumes,
-        signal,
-      )
+    ? await querySnapshotsElsewhere(deps, { name: app, record }, request.volumes, signal)
     : undefined;
   return {
     problem,
@@ -129,8 +123,7 @@ function releaseInventoryRequest(
   app: string,
   releases: readonly PastRelease[],
 ): { project: string; volumes: string[]; images: string[] } {
-  const names = releases.flatMap(({ ended }) => Object.values(ended?.snapshots ?? {}));
-  const volumes = names.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
+  const volumes = snapshotsOfReleases(releases).flatMap((name) => parseSnapshotName(name)?.volume ?? []);
   const images = releases.flatMap((release) => releaseImageIds(release.images));
   return { project: projectOf(app), volumes: [...new Set(volumes)], images: [...new Set(images)] };
 }

@@ -17,6 +17,11 @@ export const siteNodesOf = ({ record }: ExistingRecord): string[] => [
   ...additionalNodes(record),
 ];
 
+export function isHoldingRequests(view: ClusterView, app: string): boolean {
+  const hold = view.holds?.get(app);
+  return hold !== undefined && !isHoldFinished(hold);
+}
+
 /** Whether the app is offline on purpose, is still starting, or has an outage with its own problem. */
 export function isSiteFailureExpected(
   app: ExistingRecord,
@@ -24,8 +29,7 @@ export function isSiteFailureExpected(
   nodes: readonly NodeStatus[],
 ): boolean {
   const { name, record } = app;
-  const hold = view.holds?.get(name);
-  if (isAppStopped(record) || view.maintenance.has(name) || (hold && !isHoldFinished(hold))) return true;
+  if (isAppStopped(record) || view.maintenance.has(name) || isHoldingRequests(view, name)) return true;
   const master = nodes.find((node) => node.name === record.master);
   if (!master?.reachable || hasServiceFaults(app, nodes) || lacksQuorum(app, nodes)) return true;
   return (master.containers ?? []).some(

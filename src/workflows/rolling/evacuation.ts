@@ -46,14 +46,9 @@ export async function planEvacuation(
   for (const app of providersFirst(own)) {
     const move = drain?.moves.find((each) => each.app === app.name);
     const unplaced = drain?.unplaced.find((each) => each.app === app.name)?.error;
+    const followsProvider = own.some((other) => dependsOn(app, other));
     const reason = move
-      ? await moveObstacle(
-          calls,
-          app,
-          move,
-          signal,
-          own.some((other) => dependsOn(app, other)),
-        )
+      ? await moveObstacle(calls, app, move, signal, followsProvider)
       : (unplaced ?? (app.error || 'No other node can run it.'));
     if (reason !== undefined) evacuation.staying.push({ app: app.name, reason });
     else if (move) evacuation.moves.push(move);

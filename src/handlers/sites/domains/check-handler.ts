@@ -15,6 +15,7 @@ import {
   skippedVerdict,
 } from '../../../workflows/domain-steps.ts';
 import type { SiteProbe } from '../probe.ts';
+import { isHoldingRequests } from '../problems.ts';
 import { isFailureStatus } from '../request.ts';
 import { appServingUrl } from '../targets.ts';
 import { type AddressProbeDeps, isRedirectLoop, probeAddresses } from './address-probes.ts';
@@ -24,7 +25,6 @@ import { type HostDnsDeps, isInPublicDns, resolveHostDns } from './host-dns.ts';
 import {
   certificateVerdict,
   containerVerdict,
-  isHoldingRequests,
   routeVerdict,
   type SiteFindings,
   unservedRouteVerdict,

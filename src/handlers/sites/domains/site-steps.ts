@@ -1,5 +1,4 @@
 // The steps of a domain check inside the cluster: `certificate`, `route` and `container`.
-import { isHoldFinished } from '../../../app/hold.ts';
 import { findProtectionRule } from '../../../app/protection.ts';
 import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { Memory } from '../../../cluster/memory.ts';
@@ -19,7 +18,7 @@ import {
   warningVerdict,
 } from '../../../workflows/domain-steps.ts';
 import { CADDY_UNREACHABLE } from '../probe.ts';
-import { failingSiteProblems, siteNodesOf } from '../problems.ts';
+import { failingSiteProblems, isHoldingRequests, siteNodesOf } from '../problems.ts';
 import { isFailureStatus } from '../request.ts';
 import { type AddressProbe, isRedirectLoop } from './address-probes.ts';
 import type { DomainTarget } from './target.ts';
@@ -34,11 +33,6 @@ export interface SiteFindings extends Omit<DomainTarget, 'app'> {
   certificate: CertificateStatus | undefined;
   /** The result of a request to the master's own Caddy. */
   origin: ProbeSiteReply;
-}
-
-export function isHoldingRequests(view: ClusterView, app: string): boolean {
-  const hold = view.holds?.get(app);
-  return hold !== undefined && !isHoldFinished(hold);
 }
 
 export function certificateVerdict(findings: SiteFindings): StepVerdict {
