@@ -9,7 +9,7 @@ import {
   defineChecks,
   errorFinding,
 } from '../../lib/check.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { unlessInvalid } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 import { specificHosts } from '../../render/haproxy/binds.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
@@ -49,12 +49,9 @@ function* definitionsIn(
 ): Iterable<[name: string, definition: HaproxyDefinition]> {
   if (view === undefined) return;
   for (const { name, record } of recordedAppsIn(view)) {
-    try {
-      yield [name, readHaproxy(record.haproxy)];
-    } catch (thrown) {
-      // Status already reports an unreadable definition as a quarantine.
-      if (asCoveyError(thrown).code !== 'invalid') throw thrown;
-    }
+    // Status already reports an unreadable definition as a quarantine.
+    const definition = unlessInvalid(() => readHaproxy(record.haproxy));
+    if (definition) yield [name, definition];
   }
   for (const each of view.swarm ?? [])
     if ('value' in each) yield [`${SWARM_PREFIX}${each.key}`, each.value.haproxy ?? {}];

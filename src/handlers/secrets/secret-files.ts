@@ -12,7 +12,7 @@ import type { ValueFile, VariableHolder, VariableStore } from '../../docker/comp
 import type { HostProbe } from '../../engine/actions/host-ready.ts';
 import { type Check, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { hasCode, ifExists, writeIfChanged } from '../../lib/files.ts';
+import { ifExists, writeIfChanged } from '../../lib/files.ts';
 import { SECRET_NAME } from '../../lib/input-rules.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
@@ -247,10 +247,10 @@ export function createSecretFiles(deps: {
         !('record' in app) || app.record.master === node || balancedServicesOn(node, app.record).length > 0;
       return isLocal ? [projectOf(app.name)] : [];
     });
-    const cachedProjects = (await readdir(cacheDir).catch(emptyIfMissing)).map((name) =>
-      basename(name, '.json'),
-    );
-    for (const project of new Set([...(await readdir(directory).catch(emptyIfMissing)), ...cachedProjects])) {
+    const cacheFiles = (await ifExists(readdir(cacheDir))) ?? [];
+    const decryptedProjects = (await ifExists(readdir(directory))) ?? [];
+    const cachedProjects = cacheFiles.map((name) => basename(name, '.json'));
+    for (const project of new Set([...decryptedProjects, ...cachedProjects])) {
       if (project === CLUSTER_CREDENTIALS_DIR) continue;
       if (localProjects.includes(project) || starting.has(project) || (await hasContainers(project)))
         continue;
@@ -388,9 +388,4 @@ function appOfReleaseDir(dir: string, project: string): string {
   const app = prefixes.find((each) => projectOf(each) === project);
   if (app !== undefined) return app;
   throw new CoveyError('internal', `${dir} is not a release of the project ${project}.`);
-}
-
-function emptyIfMissing(thrown: unknown): string[] {
-  if (hasCode(thrown, 'ENOENT')) return [];
-  throw thrown;
 }

@@ -5,7 +5,7 @@ import { additionalNodes } from '../../../app/definition/balanced.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { FailedPort__Output as FailedPort } from '../../../generated/covey/v1/FailedPort.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { unlessInvalid } from '../../../lib/errors.ts';
 import { hasCode } from '../../../lib/files.ts';
 import { readHaproxy } from '../../../render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../render/haproxy/settings.ts';
@@ -52,15 +52,10 @@ export function neededPorts(
 function appPortsOn(node: string, view: Pick<ClusterView, 'apps'>): NeededPort[] {
   return recordedAppsIn(view).flatMap(({ name, record }) => {
     if (record.stopped || ![record.master, ...additionalNodes(record)].includes(node)) return [];
-    try {
-      return Object.values(readHaproxy(record.haproxy))
-        .flatMap(({ backends }) => backends.flatMap(({ peer_port }) => peer_port ?? []))
-        .map((port) => ({ port, purpose: name, required: false }));
-    } catch (thrown) {
-      // Status already reports an unreadable definition as a quarantine.
-      if (asCoveyError(thrown).code !== 'invalid') throw thrown;
-      return [];
-    }
+    // Status already reports an unreadable definition as a quarantine.
+    return Object.values(unlessInvalid(() => readHaproxy(record.haproxy)) ?? {})
+      .flatMap(({ backends }) => backends.flatMap(({ peer_port }) => peer_port ?? []))
+      .map((port) => ({ port, purpose: name, required: false }));
   });
 }
 

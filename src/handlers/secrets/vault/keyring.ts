@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../../lib/errors.ts';
 import { readIfExists, syncDirectory, writeNewFile } from '../../../lib/files.ts';
+import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { type SecretKey, secretKeyFromBytes } from './cipher.ts';
 
 /**
@@ -25,7 +26,7 @@ export interface Keyring {
 
 export function openKeyring(stateDir: string): Keyring {
   const path = join(stateDir, FILE);
-  let writing = Promise.resolve();
+  const withLock = createKeyedLock();
 
   // The file is read on every call, which is rare, because an operator may restore it at run time.
   async function read(): Promise<SecretKey[]> {
@@ -54,10 +55,6 @@ export function openKeyring(stateDir: string): Keyring {
 
   return {
     find: async (fingerprint) => (await read()).find((key) => key.fingerprint === fingerprint),
-    add: (key) => {
-      const written = writing.then(() => write(key));
-      writing = written.catch(() => undefined); // the caller gets the error from `written`
-      return written;
-    },
+    add: (key) => withLock(path, () => write(key)),
   };
 }
