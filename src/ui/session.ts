@@ -192,7 +192,7 @@ const loadComposeSource = () => import('../workflows/compose-source.ts');
  * request with that upload as its source. Any other request is returned unchanged.
  */
 async function withUploadedCompose(
-  peers: { connection(): Promise<PeerConnection> },
+  peers: UiConnections,
   request: { app?: unknown; source?: unknown },
   signal: AbortSignal,
 ): Promise<object> {

@@ -3,7 +3,6 @@ import type { ConsulMembers } from '../../consul/members.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { assertRetainedImageName, retainedImageId } from '../../docker/images/image-name.ts';
-import type { ImageLayers } from '../../docker/images/images.ts';
 import { type LayerArchive, readStoredImage, type StoredImage } from '../../docker/images/stored-images.ts';
 import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
@@ -12,7 +11,6 @@ import type { Logger } from '../../lib/logger.ts';
 import { addressOf, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { acceptStreams, imageProtocol, openPeerStream } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
-import type { LinkTimeouts } from '../../volumes/transfer/link.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { createTransferSource, sendAndConfirm } from '../volumes/index.ts';
 import { createImageFetcher } from './fetch.ts';
@@ -35,11 +33,7 @@ export function startImageTransfers(deps: {
       return openPeerStream({ host, port, name }, { tls, protocol: imageProtocol, signal });
     },
   });
-  const send = createImageSender({
-    engine,
-    pace,
-    read: async (image) => readStoredImage(await engine.storage(), image),
-  });
+  const send = createImageSender(engine, pace);
   const acceptor = acceptStreams({ name: imageProtocol, handle: send, logger });
   return {
     take: fetcher.take,
@@ -81,19 +75,12 @@ export function createMissingImageFetcher(deps: {
   };
 }
 
-interface ImageSenderDeps {
-  engine: Pick<Engine, 'image'>;
-  read(image: ImageLayers): Promise<StoredImage>;
-  times?: Partial<LinkTimeouts> | undefined;
-  pace?: RateLimiter | undefined;
-}
-
 /**
  * Returns a stream handler that sends a peer the layers it is missing of this node's images.
  * Errors: `invalid`, `not-found`.
  */
-function createImageSender({ engine, read, times, pace }: ImageSenderDeps) {
-  return createTransferSource('images', { times, pace }, async (link) => {
+function createImageSender(engine: Engine, pace: RateLimiter | undefined) {
+  return createTransferSource('images', { pace }, async (link) => {
     const { names } = await link.receive('images');
     const images: StoredImage[] = [];
     for (const name of names) {
@@ -105,7 +92,7 @@ function createImageSender({ engine, read, times, pace }: ImageSenderDeps) {
         (await engine.image(retainedImageId(name) ?? name, { signal }));
       if (image === undefined)
         throw new CoveyError('not-found', `Image ${name} does not exist on the sending node.`);
-      images.push(await read(image));
+      images.push(await readStoredImage(await engine.storage(), image));
     }
     link.send({
       kind: 'offer',

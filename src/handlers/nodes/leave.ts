@@ -1,11 +1,10 @@
 import type { ClusterContext } from '../../cluster/context.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
-import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { asCoveyError, CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
-import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from '../volumes/index.ts';
 import {
   assertNodeHasNoApps,
@@ -69,7 +68,7 @@ async function requestLeave(deps: ClusterContext, node: string, signal: AbortSig
 export function nodeLeaveHandler(deps: {
   node: string;
   membership: Pick<Membership, 'leave'>;
-}): UnaryHandler<unknown, LeaveReply> {
+}): RpcHandlers['Peer']['Leave'] {
   return async (_request, { signal }) => {
     await deps.membership.leave(signal);
     return { node: deps.node };

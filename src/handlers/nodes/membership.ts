@@ -23,20 +23,15 @@ export interface Membership {
   remove(node: string, options: { forget: boolean; signal: AbortSignal }): Promise<void>;
 }
 
-/** @throws CoveyError `not-found` */
-function findMember(node: string, members: readonly Member[]): Member {
-  const member = members.find(({ name }) => name === node);
-  if (member) return member;
-  throw nodeNotFoundError(node);
-}
-
 /**
  * Checks that a node can leave the cluster.
  * @throws CoveyError `not-found`, or `refused` if the node is not alive, is the only live node, or
  * is needed for Consul's majority
  */
 export function assertNodeMayLeave(node: string, members: readonly Member[]): void {
-  const { state, server } = findMember(node, members);
+  const member = members.find(({ name }) => name === node);
+  if (!member) throw nodeNotFoundError(node);
+  const { state, server } = member;
   if (state !== 'alive') {
     throw new CoveyError(
       'refused',

@@ -189,17 +189,9 @@ export function createNodeObserver(deps: {
     }
   }
 
-  async function repeat(intervalMs: number, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
-    await poll(
-      work,
-      {
-        intervalMs,
-        reportRepeats: true,
-        onError: ({ message }) => logger.warn(`Cannot collect the status of this node: ${message}`),
-      },
-      signal,
-    );
-  }
+  const onError = ({ message }: Error) => logger.warn(`Cannot collect the status of this node: ${message}`);
+  const repeat = (intervalMs: number, work: () => Promise<void>, signal: AbortSignal) =>
+    poll(work, { intervalMs, reportRepeats: true, onError }, signal);
 
   const measureLoad = createLoadMeter(store.root);
   const publishLoad = async () => publish('load', new Map([[undefined, await measureLoad()]]));

@@ -20,7 +20,6 @@ import type { DisputedRecord } from '../../generated/covey/v1/DisputedRecord.ts'
 import type { DisputedVolume } from '../../generated/covey/v1/DisputedVolume.ts';
 import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Problem } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { ProblemSource } from '../feature.ts';
 
@@ -30,8 +29,8 @@ const VIEW_UPDATE_TIMEOUT_MS = 5_000;
 const disputesOf = (view: Pick<ClusterView, 'disputes'>): readonly RecordConflict[] => view.disputes ?? [];
 
 /** Returns a problem for each app whose record in Consul is missing or outdated. */
-function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
-  return disputesOf(view).map(({ app, known, inConsul }) => {
+export const recordProblemSource: ProblemSource = ({ view }) => [
+  disputesOf(view).map(({ app, known, inConsul }) => {
     const describe = (value: string) => {
       const { master } = summarizeRecord(app, value);
       return master === undefined ? 'unreadable' : `master ${master}`;
@@ -43,8 +42,8 @@ function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
       message: `Consul has ${stored}. The nodes use the last known record (${describe(known)}).`,
       fix: 'Run `covey cluster records` to compare the records and resolve the conflict.',
     });
-  });
-}
+  }),
+];
 
 /**
  * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
@@ -226,5 +225,3 @@ async function surveyVolumes(
     surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
   );
 }
-
-export const recordProblemSource: ProblemSource = ({ view }) => [disputeProblems(view)];

@@ -7,10 +7,8 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
-import type { MaintenanceReply } from '../../generated/covey/v1/MaintenanceReply.ts';
-import type { MaintenanceRequest__Output } from '../../generated/covey/v1/MaintenanceRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { UnaryHandler } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { ProblemSource } from '../feature.ts';
 
 /** Handles `Maintenance`, which sets or removes an app's maintenance key. */
@@ -18,10 +16,7 @@ export function maintenanceHandler({
   kv,
   logger,
   node,
-}: Pick<ClusterContext, 'kv' | 'logger' | 'node'>): UnaryHandler<
-  MaintenanceRequest__Output,
-  MaintenanceReply
-> {
+}: Pick<ClusterContext, 'kv' | 'logger' | 'node'>): RpcHandlers['Cluster']['Maintenance'] {
   return async ({ app, on }, { signal, caller }) => {
     const begun = Date.now();
     if (app === '' || !(await kv.get(`${APP_PREFIX}${app}`, { signal })))

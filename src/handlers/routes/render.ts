@@ -2,11 +2,9 @@ import { SWARM_PREFIX } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { appNotFoundError, loadRecords } from '../../cluster/records.ts';
 import type { QuarantinedPart } from '../../cluster/served.ts';
-import type { RenderReply } from '../../generated/covey/v1/RenderReply.ts';
-import type { RenderRequest__Output } from '../../generated/covey/v1/RenderRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { diffProxyFile, type ProxyFiles } from '../../proxy/texts.ts';
-import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 
 /**
  * Returns the proxy configuration that the records call for on this node, the live configuration,
@@ -51,7 +49,7 @@ async function masterOf(
 export function nodeRenderHandler(deps: {
   node: string;
   show: InspectProxyConfig;
-}): UnaryHandler<RenderRequest__Output, RenderReply> {
+}): RpcHandlers['Peer']['Render'] {
   return async ({ app, diff }) => {
     const { desired, live, refused } = await deps.show(app === '' ? undefined : app);
     const names = Object.keys(desired) as (keyof ProxyFiles)[];

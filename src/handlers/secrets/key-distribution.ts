@@ -97,17 +97,16 @@ export function createNodeSecretKeys(
     );
   };
 
-  async function fetchActiveKeys(signal: AbortSignal): Promise<boolean> {
+  async function fetchActiveKeys(signal: AbortSignal): Promise<void> {
     const entry = await kv.get(SECRET_KEY, { signal });
-    if (entry === undefined) return true;
+    if (entry === undefined) return;
     const { fingerprint, next, node: first } = parseActiveSecretKey(entry.value);
     for (const each of next === undefined ? [fingerprint] : [fingerprint, next])
       await getKey(each, signal, first);
-    return true;
   }
 
   return {
-    of: (fingerprint, signal) => getKey(fingerprint, signal),
+    of: getKey,
     make: () => store(generateSecretKey()),
     take: async (fingerprint, from, signal) => {
       if ((await ring.find(fingerprint)) === undefined)

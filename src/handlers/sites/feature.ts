@@ -38,13 +38,9 @@ export function sitesFeature(core: Core, ingress: IngressFeature): SitesFeature 
   });
   const intervalMs = config.health.siteInterval / SITE_ROUNDS_PER_INTERVAL;
 
-  async function run(signal: AbortSignal): Promise<void> {
-    await poll(
-      async () => proxies.progress().hasApplied && (await monitor.runRound(signal)),
-      { intervalMs, onError: ({ message }) => logger.warn(`Cannot check all sites: ${message}`) },
-      signal,
-    );
-  }
+  const runRound = async (signal: AbortSignal) => proxies.progress().hasApplied && monitor.runRound(signal);
+  const onError = ({ message }: Error) => logger.warn(`Cannot check all sites: ${message}`);
+  const run = (signal: AbortSignal) => poll(() => runRound(signal), { intervalMs, onError }, signal);
 
   return {
     ...createDomainChecks(core, ingress),

@@ -48,14 +48,10 @@ export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
   const errors = createLogFilter();
   let uncopied = new Map<string, string[]>();
 
-  function masteredApps(): RecordedApp[] {
-    const current = view();
-    return current
-      ? recordedAppsIn(current).filter(
-          ({ record }) => record.master === node && appModelOf(record).inspectsData,
-        )
-      : [];
-  }
+  const masteredApps = () =>
+    recordedAppsIn(view() ?? { apps: [] }).filter(
+      ({ record }) => record.master === node && appModelOf(record).inspectsData,
+    );
 
   const releaseOf = ({ name, record }: RecordedApp) => deployDirectory(deployRoot, name, record);
 

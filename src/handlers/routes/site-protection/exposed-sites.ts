@@ -50,8 +50,7 @@ export function createExposedSitesCheck(deps: ExposedSitesDeps): Check {
     name: 'proxy labels',
     hint: 'Run `docker logs covey-peer` to find the cause.',
     async run() {
-      const view = deps.view();
-      const apps = (view ? [...recordedAppsIn(view)] : []).filter(
+      const apps = recordedAppsIn(deps.view() ?? { apps: [] }).filter(
         ({ record }) => record.master === deps.node && record.settings && record.domains.length > 0,
       );
       const directories = new Set(apps.map(directoryOf));
