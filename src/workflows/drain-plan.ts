@@ -278,24 +278,21 @@ function memberOf(name: string, nodes: readonly NodeSummary[]): NodeSummary {
 }
 
 function assertDrainable({ node, to }: DrainSpec, nodes: readonly NodeSummary[]): void {
+  const hint = 'Specify another node with `--to`, or omit `--to`.';
   for (const name of to === '' ? [node] : [node, to]) {
     const member = memberOf(name, nodes);
     if (name === to && member.witness)
-      throw new CoveyError('refused', `Cannot move apps to ${to}: it is a witness.`, {
-        hint: 'Specify another node with `--to`, or omit `--to`.',
-      });
+      throw new CoveyError('refused', `Cannot move apps to ${to}: it is a witness.`, { hint });
     if (member.state === 'alive') continue;
     throw new CoveyError('refused', `${name} is not alive: its state in Consul is "${member.state}".`, {
       hint:
         name === node
           ? 'Bring the node back to move its apps. Or fail them over with `covey failover now APP`, which loses the writes since the last replication.'
-          : 'Specify another node with `--to`, or omit `--to`.',
+          : hint,
     });
   }
   if (node === to) {
-    throw new CoveyError('invalid', `Cannot drain ${node} to itself.`, {
-      hint: 'Specify another node with `--to`, or omit `--to`.',
-    });
+    throw new CoveyError('invalid', `Cannot drain ${node} to itself.`, { hint });
   }
 }
 

@@ -98,15 +98,14 @@ function chooseTarget({ name, master, slave }: AppSummary, liveNodes: readonly N
 function validateTarget(to: string, { name, master }: AppSummary, nodes: readonly NodeSummary[]): string {
   const member = nodes.find((each) => each.name === to);
   if (!member) throw nodeNotFoundError(to);
+  const hint = 'Specify another node with `--to`, or omit `--to`.';
   if (member.state !== 'alive') {
     throw new CoveyError('refused', `${to} is not alive: its state in Consul is "${member.state}".`, {
-      hint: 'Specify another node with `--to`, or omit `--to`.',
+      hint,
     });
   }
   if (to !== master) return to;
-  throw new CoveyError('invalid', `${name} already runs on ${to}.`, {
-    hint: 'Specify another node with `--to`, or omit `--to`.',
-  });
+  throw new CoveyError('invalid', `${name} already runs on ${to}.`, { hint });
 }
 
 /**

@@ -13,7 +13,7 @@ import type { VolumesFeature } from '../volumes/index.ts';
 import { createDigestCache } from './digest-cache.ts';
 import { createMissingImageFetcher, startImageTransfers } from './image-transfers.ts';
 import { createOutdatedCheck } from './outdated.ts';
-import { nodeOutdatedHandler, outdatedHandler } from './outdated-handlers.ts';
+import { outdatedHandler } from './outdated-handlers.ts';
 import { IMAGE_ACCESS_RULES } from './rules.ts';
 import { createImageComparison } from './same-image.ts';
 import { createScheduledUpdate, type RunScheduledUpdate } from './scheduled-update.ts';
@@ -74,7 +74,7 @@ export function imagesFeature(
     rules: IMAGE_ACCESS_RULES,
     handlers: {
       Cluster: { Outdated: outdatedHandler(cluster) },
-      Peer: { Outdated: nodeOutdatedHandler({ outdated }) },
+      Peer: { Outdated: async (request, call) => ({ images: await outdated(request, call.signal) }) },
     },
     steps: [
       imageSteps.bind({

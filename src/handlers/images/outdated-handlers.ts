@@ -17,10 +17,6 @@ export type CheckLocalImages = (
   signal: AbortSignal,
 ) => Promise<AppImage[]>;
 
-export function nodeOutdatedHandler(deps: { outdated: CheckLocalImages }): RpcHandlers['Peer']['Outdated'] {
-  return async (request, { signal }) => ({ images: await deps.outdated(request, signal) });
-}
-
 /** Time for a node's response, on top of the time that it may spend querying registries. */
 const RESPONSE_MARGIN_MS = 5_000;
 

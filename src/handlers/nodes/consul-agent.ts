@@ -2,13 +2,13 @@ import { cp, mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { Config } from '../../config/schema.ts';
-import { createSemaphore } from '../../consul/client.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { pathExists, readIfExists, syncDirectory, writeIfChanged, writeNewFile } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import { consulClusterDirectory, writeJoinConfig } from './consul-bootstrap.ts';
 import { type RecoveryRecord, recoveryRecordSchema, supersedes } from './recovery/record.ts';
 
@@ -64,7 +64,7 @@ export async function openConsulAgent({ config, docker, logger }: ConsulAgentDep
   const clientFile = join(directory, 'role.json');
   const loss = logStateLoss(logger, 'this node has no record of the last `covey cluster recover`');
   let state: AgentState = (await loadState(stateFile, { schema: agentStateSchema, loss })) ?? {};
-  const turns = createSemaphore(1);
+  const withLock = createKeyedLock();
 
   const id = async () => (await readIfExists(join(dataDir, 'node-id')))?.trim();
   const role = async (): Promise<ConsulRole> => ((await pathExists(clientFile)) ? 'client' : 'server');
@@ -114,18 +114,15 @@ export async function openConsulAgent({ config, docker, logger }: ConsulAgentDep
   }
 
   /** Finishes the pending change, and then makes the one that `decide` returns. */
-  async function change(decide: () => Promise<AgentState | undefined>): Promise<void> {
-    const release = await turns.take();
-    try {
+  function change(decide: () => Promise<AgentState | undefined>): Promise<void> {
+    return withLock(container, async () => {
       await applyPending();
       const next = await decide();
       if (next === undefined) return;
       if ((await id()) === undefined || !(await docker.container(container))) throw unmanagedAgentError(node);
       await save(next);
       await applyPending();
-    } finally {
-      release();
-    }
+    });
   }
 
   return {

@@ -83,7 +83,7 @@ export function nodesFeature(
       Peer: {
         Hello: async () => ({ name: node, version, timeMs: Date.now(), architecture: NODE_ARCHITECTURE }),
         Observe: async () => memory.nodes().find(({ name }) => name === node) ?? {},
-        Gossip: gossipHandler({ handleRequest: gossip.handleRequest }),
+        Gossip: gossipHandler(gossip),
         Leave: nodeLeaveHandler({ node, membership }),
         Forget: forgetHandler({ ...cluster, membership }),
         SetConsulRole: setConsulRoleHandler({ ...agentDeps, directory: consulClusterDirectory(config) }),
@@ -118,13 +118,9 @@ export function nodesFeature(
 }
 
 /** Handles a gossip message from another node. Errors: `invalid`. */
-export function gossipHandler({
-  handleRequest,
-}: {
-  handleRequest: NodeGossip['handleRequest'];
-}): RpcHandlers['Peer']['Gossip'] {
+export function gossipHandler(gossip: Pick<NodeGossip, 'handleRequest'>): RpcHandlers['Peer']['Gossip'] {
   return async (request) => ({
-    ...encodeGossipReply(handleRequest(parseGossipRequest(request))),
+    ...encodeGossipReply(gossip.handleRequest(parseGossipRequest(request))),
     timeMs: Date.now(),
   });
 }

@@ -7,7 +7,7 @@ import type { Core, Feature } from '../feature.ts';
 import { recordProblemSource, recordsHandler, settleRecordsHandler } from './disputes.ts';
 import { historyHandler } from './history.ts';
 import { openProgressFiles } from './progress-files.ts';
-import { createProgressLog, nodeStepsHandler, type ProgressLog, stepsHandler } from './progress-log.ts';
+import { createProgressLog, type ProgressLog, stepsHandler } from './progress-log.ts';
 import { OPERATION_ACCESS_RULES } from './rules.ts';
 import { runStepHandler, type StepDeps, undoStepHandler } from './run-step.ts';
 
@@ -58,7 +58,7 @@ export function operationsFeature({ config, consul, guards, engine, assembled }:
       Peer: {
         RunStep: runStepHandler(stepDeps),
         UndoStep: undoStepHandler(stepDeps),
-        Steps: nodeStepsHandler(progressLog),
+        Steps: ({ app, id, inlineFailure }, { signal }) => progressLog.follow(app, id, signal, inlineFailure),
       },
     },
     problems: recordProblemSource,

@@ -158,12 +158,6 @@ async function* followRunning(watched: Watched<LoggedProgress>, signal: AbortSig
   return undefined;
 }
 
-/** Streams the progress of an operation that this peer coordinates. */
-export const nodeStepsHandler =
-  (log: Pick<ProgressLog, 'follow'>): RpcHandlers['Peer']['Steps'] =>
-  ({ app, id, inlineFailure }, { signal }) =>
-    log.follow(app, id, signal, inlineFailure);
-
 /** Streams the progress of any operation from its coordinator. */
 export function stepsHandler(deps: Pick<ClusterContext, 'kv' | 'peer'>): RpcHandlers['Cluster']['Steps'] {
   return async function* ({ app, id, inlineFailure }, { signal }) {

@@ -52,16 +52,13 @@ interface AppStatusDeps extends ClusterContext, RiskDeps {
   problemTimes: ProblemTimes;
 }
 
-export function appsHandler({
-  memory,
-  follows,
-  allowedNodes,
-}: Pick<AppStatusDeps, 'memory' | 'follows' | 'allowedNodes'>): RpcHandlers['Cluster']['Apps'] {
+export function appsHandler(deps: Pick<AppStatusDeps, 'follows'> & RiskDeps): RpcHandlers['Cluster']['Apps'] {
+  const { memory, follows } = deps;
   return async () => {
     const { apps: cachedApps, maintenance } = memory.view();
     // The records are cached on disk, so they are listed even before any node has reported.
     const health = ifAvailable(() => clusterHealth(memory));
-    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows(), { memory, allowedNodes }) };
+    return { apps: appRows(recordsOf(cachedApps), maintenance, health, follows(), deps) };
   };
 }
 

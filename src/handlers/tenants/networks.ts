@@ -122,12 +122,9 @@ export function createTenantNetworks({
       const onChanges = async () => {
         for await (const each of containers.changes(signal)) await attempt(each);
       };
-      /**
-       * Also runs periodically, because no event signals that a network's grace period has expired.
-       */
-      const periodically = () =>
-        poll(() => attempt(containers.get()), { intervalMs: graceMs, waitsFirst: true }, signal);
-      await Promise.all([onChanges(), periodically()]);
+      // Also runs periodically, because no event signals that a network's grace period has expired.
+      const periodic = { intervalMs: graceMs, waitsFirst: true };
+      await Promise.all([onChanges(), poll(() => attempt(containers.get()), periodic, signal)]);
     },
   };
 }

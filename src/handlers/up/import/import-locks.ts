@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { lockKey } from '../../../app/keys.ts';
-import type { AcquireLock, Lock } from '../../../consul/lock.ts';
+import type { Lock } from '../../../consul/lock.ts';
+import type { EngineContext } from '../../../engine/context.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 
@@ -23,10 +24,7 @@ export type AcquireImportLock = (
 export function createImportLocks({
   node,
   acquire,
-}: {
-  node: string;
-  acquire: AcquireLock;
-}): AcquireImportLock {
+}: Pick<EngineContext, 'node' | 'acquire'>): AcquireImportLock {
   const held = new Map<string, { lock: Lock; volumes: Set<string> }>();
   const inTurn = createKeyedLock();
 

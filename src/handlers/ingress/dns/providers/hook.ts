@@ -25,11 +25,7 @@ export function createHookProvider(zone: string, hook: string, credentials: Cred
   }
 
   return {
-    read: async (ids, signal) => {
-      const sets: RecordSet[] = [];
-      for (const id of ids) sets.push(await list(id, signal));
-      return sets;
-    },
+    read: (ids, signal) => Array.fromAsync(ids, (id) => list(id, signal)),
     change: async (changes, signal) => {
       for (const { action, name, type, value, ttl } of changes)
         await runHook(hook, [action, zone, name, type, value, `${ttl}`], credentials, signal);

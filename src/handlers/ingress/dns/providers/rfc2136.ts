@@ -79,15 +79,12 @@ export function createRfc2136Provider(
     const prerequisites = names.map((name) => `prereq yxdomain ${ownerOf(name)}`);
     if (names.length === 0 || (await send(prerequisites, signal))) return names;
     if (names.length === 1) return [];
-    const existing: string[] = [];
-    for (const name of names) existing.push(...(await existingNames([name], signal)));
-    return existing;
+    return (await Array.fromAsync(names, (name) => existingNames([name], signal))).flat();
   }
 
   return {
     read: async (ids, signal) => {
-      const sets: RecordSet[] = [];
-      for (const id of ids) sets.push(await queryRecordSet(server, id, signal));
+      const sets = await Array.fromAsync(ids, (id) => queryRecordSet(server, id, signal));
       const resolved = new Set(sets.filter(({ values }) => values.length > 0).map(({ name }) => name));
       const existing = await existingNames([...resolved], signal);
       return sets.map((set) => (existing.includes(set.name) ? set : { ...set, values: [], ttl: 0 }));
