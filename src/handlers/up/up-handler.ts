@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Tenant } from '../../access/people.ts';
-import { type Identity, namedAppSource, normaliseRepo } from '../../app/identity.ts';
+import { namedAppSource, normaliseRepo } from '../../app/identity.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
 import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
@@ -197,7 +197,10 @@ async function resolveUp(
   assertImportAllowed(request, existing);
   assertWarningIds(request);
   const { settings, commit } = requestedRelease(request, existing);
-  const identity = identityOf(app, records, tenant);
+  if (!existing) assertNewAppName(app);
+  // An adopted app keeps its repository and branch.
+  const stored = existing && { repo: existing.record.repo_url, branch: existing.record.branch };
+  const identity = resolveAppIdentity(tenant, stored ?? namedAppSource(app), records);
 
   const members = await deps.members();
   assertSettingsSupported(reportedPeers(deps.gossip, members), records);
@@ -248,12 +251,4 @@ async function resolveUp(
       return chosen.warnings;
     },
   };
-}
-
-/** An adopted app keeps its repository and branch. Errors: `invalid`, `conflict`. */
-function identityOf(app: string, records: AppRecords, tenant: Tenant | undefined): Identity {
-  const record = records.readable.find(({ name }) => name === app)?.record;
-  if (!record) assertNewAppName(app);
-  const source = record ? { repo: record.repo_url, branch: record.branch } : namedAppSource(app);
-  return resolveAppIdentity(tenant, source, records);
 }
