@@ -5,7 +5,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { findDeployedApp, resolveAppName } from '../names/resolve.ts';
-import { runOperationCommand, runOperationOnPeer } from '../operate.ts';
+import { type ConfirmationOptions, runOperationCommand, runOperationOnPeer } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, switchOf, WAIT_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
@@ -51,14 +51,12 @@ Examples:
   covey failover now shop --plan
   covey failover now shop`;
 
-interface Options {
+interface Options extends ConfirmationOptions {
   after?: string;
   maxAge?: string;
   rebuild?: boolean;
-  plan?: boolean;
   wait?: boolean;
   every?: string;
-  yes?: boolean;
 }
 
 export function showFailoverCommand(): Command {

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { RestoreClusterReply__Output as RestoreClusterReply } from '../../generated/covey/v1/RestoreClusterReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
-import { askForConfirmation, assertCanConfirm } from '../operate.ts';
+import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
 import { formatTable, formatTitledList, formatUtcTime, print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
@@ -21,11 +21,9 @@ export async function runClusterBackup(command: Command): Promise<void> {
   );
 }
 
-interface Options {
+interface Options extends ConfirmationOptions {
   at?: string;
   overwrite?: boolean;
-  plan?: boolean;
-  yes?: boolean;
 }
 
 /** Shows the plan, asks for confirmation, and restores exactly the backup that was shown. */

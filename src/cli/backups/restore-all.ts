@@ -7,17 +7,20 @@ import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
-import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
+import {
+  askForConfirmation,
+  assertCanConfirm,
+  type ConfirmationOptions,
+  runOperationOnPeer,
+} from '../operate.ts';
 import { formatTable, formatUtcTime, print, printJson, sanitizeLine, sanitizeText } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
-interface Options {
+interface Options extends ConfirmationOptions {
   at?: string;
   master?: string;
   wait?: boolean;
-  plan?: boolean;
-  yes?: boolean;
 }
 
 /** An app to restore. With `--json`, it is printed unchanged. */

@@ -5,15 +5,11 @@ import { singleLine } from '../../lib/output-block.ts';
 import { retry } from '../../lib/retry.ts';
 import { listSavedClusters } from '../clusters.ts';
 import { clusterCaDir, openClusterCa } from './cluster-ca.ts';
-import { CONSUL_STATES, type ConsulState, inspectMachine, type MachineFacts } from './facts.ts';
+import { CONSUL_STATES, type ConsulState, inspectMachine } from './facts.ts';
 import { NODE_INSTALL_DIR } from './installer.ts';
+import type { InspectedMachine } from './inventory.ts';
 import { createSetupReporter } from './reporter.ts';
 import { createSshMachine, type SshMachine } from './ssh.ts';
-
-interface Node {
-  machine: SshMachine;
-  facts: MachineFacts;
-}
 
 const COVEY_PATH = '/usr/local/bin/covey';
 const POLL_INTERVAL_MS = 1_000;
@@ -41,7 +37,7 @@ export async function secureCluster(
 ): Promise<void> {
   const reporter = createSetupReporter(json);
   const nodes = await Promise.all(
-    targets.map(async (target): Promise<Node> => {
+    targets.map(async (target): Promise<InspectedMachine> => {
       const machine = createSshMachine(target);
       return { machine, facts: await inspectMachine(machine, signal) };
     }),
@@ -90,7 +86,7 @@ const STATE_DESCRIPTIONS: Record<ConsulState, string> = {
 /** Reads the key from standard input, because every account on the machine can see arguments. */
 const CHANGE_STATE_SCRIPT = 'COVEY_ENCRYPT=$(cat) exec sh "$1" --same --consul "$2" --start';
 
-async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promise<string[]> {
+async function findProblems(nodes: readonly InspectedMachine[], signal: AbortSignal): Promise<string[]> {
   const notRunning = nodes.filter(({ facts }) => !facts.containers.includes('covey-consul'));
   if (notRunning.length > 0)
     return notRunning.map(
@@ -193,7 +189,7 @@ function waitUntilConsulHealthy(
 /**
  * Returns the gossip key, from which the token and TLS keys derive. Generates one if there is none.
  */
-async function loadGossipKey(nodes: readonly Node[], signal: AbortSignal): Promise<string> {
+async function loadGossipKey(nodes: readonly InspectedMachine[], signal: AbortSignal): Promise<string> {
   const argv = ['sed', '-n', 's/^ENCRYPT=//p', '/etc/covey/node.env'];
   const keys = await Promise.all(
     nodes.map(({ machine }) => machine.run(argv, { label: 'Reading /etc/covey/node.env', signal })),
@@ -208,7 +204,7 @@ async function loadGossipKey(nodes: readonly Node[], signal: AbortSignal): Promi
 }
 
 /** If the cluster was created on this machine, updates the settings that new nodes receive. */
-async function saveSecuredSettings(nodes: readonly Node[], key: string): Promise<void> {
+async function saveSecuredSettings(nodes: readonly InspectedMachine[], key: string): Promise<void> {
   for (const { name } of await listSavedClusters()) {
     const ca = await openClusterCa(clusterCaDir(name));
     if (ca && ca.digest === nodes[0]?.facts.caDigest)

@@ -6,7 +6,7 @@ import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/
 import { CoveyError } from '../../lib/errors.ts';
 import { readIfExists, writeNewFile } from '../../lib/files.ts';
 import { localClusterDir } from '../clusters.ts';
-import { askForConfirmation, assertCanConfirm } from '../operate.ts';
+import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
 import { isJson } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { caDigestOf } from './cluster-ca.ts';
@@ -18,10 +18,8 @@ import { onAllMachines } from './parallel.ts';
 import { createSetupReporter } from './reporter.ts';
 import type { SshMachine } from './ssh.ts';
 
-export interface UninstallOptions {
+export interface UninstallOptions extends ConfirmationOptions {
   deleteData?: boolean;
-  plan?: boolean;
-  yes?: boolean;
 }
 
 interface Removal {

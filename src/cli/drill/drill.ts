@@ -15,22 +15,20 @@ import {
 import { type DrillDriver, moveBackAfterDrill, runDrill } from '../../workflows/drill-run.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { askForConfirmation, assertCanConfirm } from '../operate.ts';
+import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, parsePositiveIntegerOption, YES_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { showOperationProgress } from '../show-progress.ts';
 import { formatDrillPlan, formatDrillReport } from './plan.ts';
 
-interface Options {
+interface Options extends ConfirmationOptions {
   to?: string;
   redeployOnly?: boolean;
   rate?: number;
   path?: string;
   expect?: string;
   timeout?: Timeout;
-  plan?: boolean;
-  yes?: boolean;
 }
 
 interface Timeout {

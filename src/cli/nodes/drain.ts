@@ -20,20 +20,23 @@ import {
   printCommitDeclined,
   unknownCommitText,
 } from '../newer-commit.ts';
-import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
+import {
+  askForConfirmation,
+  assertCanConfirm,
+  type ConfirmationOptions,
+  runOperationOnPeer,
+} from '../operate.ts';
 import { YES_HELP } from '../options.ts';
 import { formatTable, print, printAdvice, printJson, sanitizeLine, sanitizeText } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 
-interface Options {
+interface Options extends ConfirmationOptions {
   to?: string;
   replicas?: boolean;
   sameCommit?: boolean;
   wait?: boolean;
   dnsWait: boolean;
-  plan?: boolean;
   check?: boolean;
-  yes?: boolean;
 }
 
 /** The plan and the result of a drain. `--json` prints this object. */

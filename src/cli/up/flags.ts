@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { collectRepeatedOption, replicaOption } from '../options.ts';
-import { addLabelFlags } from './proxy-labels.ts';
+import { addLabelFlags, type LabelFlags } from './proxy-labels.ts';
 
 export interface PathFlags {
   data?: string[];
@@ -28,10 +28,8 @@ export interface ProjectFlags {
 }
 
 /** The flags that `covey up` and `covey check` share. */
-export interface SettingsFlags extends PathFlags, PortFlags, VariableFlags, ProjectFlags {
+export interface SettingsFlags extends PathFlags, PortFlags, VariableFlags, ProjectFlags, LabelFlags {
   domain?: string[];
-  protect?: string[];
-  ignoreLabel?: string[];
   startFirst?: string[];
 }
 

@@ -11,14 +11,9 @@ import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
+import type { UpFlags } from './up-flags.ts';
 
-interface SourceFlags extends ConfirmationOptions {
-  branch?: string;
-  path?: string;
-  update?: boolean;
-  wait?: boolean;
-  requestId?: string;
-}
+type SourceFlags = ConfirmationOptions & Pick<UpFlags, 'branch' | 'path' | 'update' | 'wait' | 'requestId'>;
 
 /** Where an app's code comes from. With `--json`, it is printed unchanged. */
 interface ShownSource {

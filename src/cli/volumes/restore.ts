@@ -141,20 +141,11 @@ async function restore(app: string | undefined, options: Options, command: Comma
   });
 }
 
-interface RestoreIntoFlags extends ConfirmationOptions {
-  fromBackup?: boolean | undefined;
-  at?: string;
-  master?: string;
-  wait?: boolean;
-  volume?: string[];
-  snapshot?: string[];
-}
-
 /** `covey snapshot restore APP --from OTHER`. */
 async function runRestoreInto(
   command: Command,
   { app, from }: { app: string; from: string },
-  flags: RestoreIntoFlags,
+  flags: Options,
 ): Promise<void> {
   const { fromBackup = false, at = '', master = '', wait = false, volume = [], snapshot = [] } = flags;
   const request = async (session: CliSession) => {
