@@ -53,7 +53,7 @@ export async function runOperationCommand<Request extends OperationRequest>(
     const shownPlan =
       plan || !yes ? (await run({ planOnly: true } as Partial<Request>, { hasSteps: plan })).plan : undefined;
     const prompt = typeof question === 'function' ? question(shownPlan) : (question ?? '');
-    if (plan || (!yes && !(await askForConfirmation(prompt, session)))) return;
+    if (!(await shouldProceed({ plan, yes }, prompt, session))) return;
     const pinned = { ...(shownPlan && pinToPlan?.(shownPlan)), planOnly: false };
     const hasUrls = RELEASE_METHODS.some(({ path }) => path === method.path);
     const servingLines = hasUrls ? (app: string) => loadAppUrls(app, session) : undefined;
@@ -89,11 +89,21 @@ async function loadAppUrls(app: string, { connection, signal }: CliSession): Pro
 }
 
 /** @throws CoveyError `invalid` if a confirmation is required and there is no terminal */
-export function assertCanConfirm({ plan, yes }: { plan: boolean; yes: boolean }): void {
+export function assertCanConfirm(
+  { plan, yes }: ConfirmationOptions,
+  hint = 'Pass `--yes` to skip the confirmation, or `--plan` to see the plan first.',
+): void {
   if (plan || yes || process.stdin.isTTY) return;
-  throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
-    hint: 'Pass `--yes` to skip the confirmation, or `--plan` to see the plan first.',
-  });
+  throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', { hint });
+}
+
+/** Returns false with `plan`, true with `yes`, and otherwise the user's answer. */
+export async function shouldProceed(
+  { plan, yes }: ConfirmationOptions,
+  question: string,
+  session: Pick<CliSession, 'signal' | 'shorten'>,
+): Promise<boolean> {
+  return !plan && (yes || (await askForConfirmation(question, session)));
 }
 
 /** Prompts on the terminal. Returns true only for "y" or "yes". */

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { RestoreClusterReply__Output as RestoreClusterReply } from '../../generated/covey/v1/RestoreClusterReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
-import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
+import { assertCanConfirm, type ConfirmationOptions, shouldProceed } from '../operate.ts';
 import { formatTable, formatTitledList, formatUtcTime, print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
@@ -28,8 +28,8 @@ interface Options extends ConfirmationOptions {
 
 /** Shows the plan, asks for confirmation, and restores exactly the backup that was shown. */
 export async function runClusterRestore(command: Command, options: Options): Promise<void> {
-  const { at = '', overwrite = false, plan = false, yes = false } = options;
-  assertCanConfirm({ plan, yes });
+  const { at = '', overwrite = false, plan = false } = options;
+  assertCanConfirm(options);
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
     const call = (request: { at: string; id: string; planOnly: boolean }) =>
@@ -42,12 +42,8 @@ export async function runClusterRestore(command: Command, options: Options): Pro
     if (json && plan) return printJson(planned);
     if (!json) print(planText(planned, overwrite));
     const hasNothingToRestore = !planned.parts.some((part) => willBeRestored(part, overwrite));
-    if (
-      plan ||
-      (!json && hasNothingToRestore) ||
-      (!yes && !(await askForConfirmation('Restore the cluster data?', session)))
-    )
-      return;
+    if (!json && hasNothingToRestore) return;
+    if (!(await shouldProceed(options, 'Restore the cluster data?', session))) return;
     const result = await call({ at: '', id: planned.id, planOnly: false });
     if (json) printJson(result);
     else print(['Restored the cluster data.', ...result.warnings].join('\n'));

@@ -7,12 +7,7 @@ import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
-import {
-  askForConfirmation,
-  assertCanConfirm,
-  type ConfirmationOptions,
-  runOperationOnPeer,
-} from '../operate.ts';
+import { assertCanConfirm, type ConfirmationOptions, runOperationOnPeer, shouldProceed } from '../operate.ts';
 import { formatTable, formatUtcTime, print, printJson, sanitizeLine, sanitizeText } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
@@ -62,8 +57,8 @@ function planRestores(
 
 /** Restores the missing apps one at a time. If one fails, the others are still restored. */
 export async function restoreAllApps(command: Command, options: Options): Promise<void> {
-  const { at = '', master, wait = false, plan = false, yes = false } = options;
-  assertCanConfirm({ plan, yes });
+  const { at = '', master, wait = false } = options;
+  assertCanConfirm(options);
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
     const [{ backups }, { apps }, { nodes }] = await Promise.all([
@@ -77,12 +72,7 @@ export async function restoreAllApps(command: Command, options: Options): Promis
       print(
         `${restoresText(restores)}\nTo restore users, tokens and secrets, run \`covey backup restore --consul\`.`,
       );
-    if (
-      plan ||
-      restores.length === 0 ||
-      (!yes && !(await askForConfirmation('Restore these apps?', session)))
-    )
-      return;
+    if (restores.length === 0 || !(await shouldProceed(options, 'Restore these apps?', session))) return;
     const failed: { app: string; code: string; message: string }[] = [];
     for (const { app, node } of restores) {
       const request = { app, at, master: node, wait, fromBackup: true, requestId: randomUUID() };

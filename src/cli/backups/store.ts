@@ -1,10 +1,9 @@
 import { Command } from 'commander';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { readHiddenInput } from '../hidden-input.ts';
-import { askForConfirmation } from '../operate.ts';
+import { askForConfirmation, assertCanConfirm } from '../operate.ts';
 import { parsePositiveIntegerOption } from '../options.ts';
 import { formatUtcTime } from '../output.ts';
 import { parseCredentialLines } from '../secrets/credentials.ts';
@@ -104,10 +103,9 @@ export function backupStoreCommand(): Command {
 }
 
 async function confirmRemoval(command: Command): Promise<boolean> {
-  if (!process.stdin.isTTY)
-    throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
-      hint: 'Run `covey backup store --remove --yes`. It deletes the password of the backups from the cluster.',
-    });
+  const hint =
+    'Run `covey backup store --remove --yes`. It deletes the password of the backups from the cluster.';
+  assertCanConfirm({}, hint);
   const question =
     'Stop all backups, and delete their password from the cluster? They cannot be read without it.';
   return withPeer(command, (session) => askForConfirmation(question, session));

@@ -6,6 +6,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { pathExists, writeIfChanged } from '../../lib/files.ts';
 import { pollUntil } from '../../lib/retry.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { assertCanConfirm } from '../operate.ts';
 import { print, printJson, sanitizeText } from '../output.ts';
 import { promptOnTerminal } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
@@ -21,10 +22,8 @@ export interface RecoverOptions {
 
 /** Prints the plan of a recovery, has the lost nodes confirmed, and runs the recovery. */
 export async function recoverCluster({ plan, confirmLost }: RecoverOptions, command: Command): Promise<void> {
-  if (!plan && confirmLost === undefined && !process.stdin.isTTY)
-    throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
-      hint: 'Pass `--plan` to see the lost nodes, then name them with `--confirm-lost NODE,NODE`.',
-    });
+  const hint = 'Pass `--plan` to see the lost nodes, then name them with `--confirm-lost NODE,NODE`.';
+  if (!plan && confirmLost === undefined) assertCanConfirm({}, hint);
   await withPeer(command, async (session) => {
     const options = { signal: session.signal, deadline: RECOVERY_TIMEOUT_MS };
     const planned = await session.connection.call(clusterMethods.RecoverCluster, { planOnly: true }, options);

@@ -6,7 +6,7 @@ import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/
 import { CoveyError } from '../../lib/errors.ts';
 import { readIfExists, writeNewFile } from '../../lib/files.ts';
 import { localClusterDir } from '../clusters.ts';
-import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
+import { assertCanConfirm, type ConfirmationOptions, shouldProceed } from '../operate.ts';
 import { isJson } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { caDigestOf } from './cluster-ca.ts';
@@ -50,11 +50,8 @@ export async function uninstall(
   const destinations = machines.map(({ machine }) => machine.target);
   if (json) printJson({ cluster, machines: destinations, wholeCluster: isWholeCluster, deleteData });
   else for (const line of planLines(cluster, removal, deleteData)) print(sanitizeLine(line));
-  if (
-    plan ||
-    !(yes || (await askForConfirmation('Uninstall covey?', { signal, shorten: async (text) => text })))
-  )
-    return;
+  const session = { signal, shorten: async (text: string) => text };
+  if (!(await shouldProceed({ plan, yes }, 'Uninstall covey?', session))) return;
 
   const reporter = createSetupReporter(json);
   const source = machines.find(({ facts }) => facts.containers.includes('covey-consul'));

@@ -15,7 +15,7 @@ import {
 import { type DrillDriver, moveBackAfterDrill, runDrill } from '../../workflows/drill-run.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
+import { assertCanConfirm, type ConfirmationOptions, shouldProceed } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, parsePositiveIntegerOption, YES_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
@@ -92,7 +92,7 @@ export function drill(): Command {
         };
         if (!json) print(await session.shorten(formatDrillPlan(planned)));
         else if (planOnly || !yes) printJson(planned);
-        if (planOnly || (!yes && !(await askForConfirmation('Start the drill?', session)))) return;
+        if (!(await shouldProceed(options, 'Start the drill?', session))) return;
         const targets = drillTargetsOf(planned, sites, nodes);
         const lanes = await openDrillLanes(targets, { text: options.expect, signal });
         await withTimeout(timeout, session, async (limited) => {

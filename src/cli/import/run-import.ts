@@ -32,7 +32,7 @@ import {
 /** Runs `covey app import`. */
 export async function runImport(command: Command, typed: string, flags: ImportFlags): Promise<void> {
   const { destination, directory } = parseImportLocation(typed);
-  assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
+  assertCanConfirm(flags);
   const reconnect: Reconnect = (work, timeoutSignal) => withPeer(command, work, { timeoutSignal });
   await reconnect(async (session) => {
     const { signal } = session;

@@ -20,12 +20,7 @@ import {
   printCommitDeclined,
   unknownCommitText,
 } from '../newer-commit.ts';
-import {
-  askForConfirmation,
-  assertCanConfirm,
-  type ConfirmationOptions,
-  runOperationOnPeer,
-} from '../operate.ts';
+import { assertCanConfirm, type ConfirmationOptions, runOperationOnPeer, shouldProceed } from '../operate.ts';
 import { YES_HELP } from '../options.ts';
 import { formatTable, print, printAdvice, printJson, sanitizeLine, sanitizeText } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
@@ -121,7 +116,7 @@ export function drain(): Command {
         const moveQuestion =
           newer.length > 0 ? 'Move these apps and deploy the newer commits?' : 'Move these apps?';
         const question = hasMoves ? moveQuestion : `Cordon ${node} and withdraw its traffic?`;
-        if (planOnly || (!yes && !(await askForConfirmation(question, session)))) {
+        if (!(await shouldProceed(options, question, session))) {
           if (newer.length > 0) printCommitDeclined();
           return;
         }

@@ -4,7 +4,7 @@ import type { RecordSummary__Output as RecordSummary } from '../../generated/cov
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { type AppLookup, resolveAppName } from '../names/resolve.ts';
-import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
+import { assertCanConfirm, type ConfirmationOptions, shouldProceed } from '../operate.ts';
 import { PLAN_HELP, YES_HELP } from '../options.ts';
 import { formatDeployTime, formatTable, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
@@ -68,17 +68,11 @@ export function recordsCommand(): Command {
                 ...selected.map((each) => sanitizeLine(describeResolution(resolution, each))),
               ].join('\n'),
             );
-          if (plan || names.length === 0) return;
-          if (
-            !yes &&
-            !(await askForConfirmation(
-              resolution === 'restore'
-                ? 'Write the last known records back to Consul?'
-                : 'Accept the records in Consul?',
-              session,
-            ))
-          )
-            return;
+          const question =
+            resolution === 'restore'
+              ? 'Write the last known records back to Consul?'
+              : 'Accept the records in Consul?';
+          if (names.length === 0 || !(await shouldProceed(options, question, session))) return;
           const resolved = await connection.call(
             clusterMethods.SettleRecords,
             { apps: names, accept: resolution === 'accept' },

@@ -32,7 +32,7 @@ export function adoptCommand(): Command {
     .addHelpText('after', help)
     .action(async (typed: string, flags: SettingsFlags & UpOperationFlags) => {
       const changes = routeAndPathChangesOf(flags);
-      assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
+      assertCanConfirm(flags);
       await withPeer(command, async (session) => {
         const { connection, signal } = session;
         const { name: app, deployId } = await findDeployedApp(typed, session);

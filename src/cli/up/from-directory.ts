@@ -66,7 +66,7 @@ export async function upFromDirectory(
       target.name,
       ignoredShellWarnings(analysis.result.summary, analysis.variables),
     );
-    if (stored === undefined) assertCanConfirm({ plan: flags.plan ?? false, yes: flags.yes ?? false });
+    if (stored === undefined) assertCanConfirm(flags);
     const { root } = source;
     const volumes = stored?.volumes ?? [];
     // This comes first, so that a file edited during the upload is never treated as deployed.

@@ -46,19 +46,19 @@ async function askForPathUse(
   prompt: Prompt,
   isImport: boolean,
 ): Promise<'data' | 'host'> {
-  const request = 'Type 1 or 2 [1]: ';
-  let text = [
+  const choice = await chooseOneOrTwo(prompt, [
     `The host path ${path} is writable at ${mounts.join(', ')}. Where should covey store it?`,
     `  1  in a replicated volume, which ${isImport ? 'gets a copy of its data' : 'starts empty'} (--data)`,
     '  2  at that path on the node: not replicated, moved or backed up (--host-path)',
-    request,
-  ].join('\n');
-  for (;;) {
-    const answer = (await prompt(text)) || '1';
-    if (answer === '1') return 'data';
-    if (answer === '2') return 'host';
-    text = request;
-  }
+  ]);
+  return choice === '1' ? 'data' : 'host';
+}
+
+async function chooseOneOrTwo(prompt: Prompt, lines: readonly string[]): Promise<string> {
+  const request = 'Type 1 or 2 [1]: ';
+  let answer = await prompt([...lines, request].join('\n'));
+  while (!['', '1', '2'].includes(answer)) answer = await prompt(request);
+  return answer || '1';
 }
 
 /** Offers the domains that another proxy's configuration names, and returns the accepted ones. */
@@ -101,16 +101,10 @@ export async function askAboutSharedStorage(
 }
 
 async function askToShare(prompt: Prompt, finding: string, app: string): Promise<boolean> {
-  const request = 'Type 1 or 2 [1]: ';
-  let text = [
+  const choice = await chooseOneOrTwo(prompt, [
     `${finding} Where should ${app} store that data?`,
     '  1  in a separate replicated volume, which starts empty (--data)',
     '  2  in the same place: both apps write to the same files (--share)',
-    request,
-  ].join('\n');
-  for (;;) {
-    const answer = (await prompt(text)) || '1';
-    if (answer === '1' || answer === '2') return answer === '2';
-    text = request;
-  }
+  ]);
+  return choice === '2';
 }

@@ -52,7 +52,7 @@ export function snapshotRemoveCommand(): Command {
       const selection = isSnapshot
         ? { app: '', snapshots: [first, ...rest] }
         : { app: first ?? '', snapshots: rest };
-      assertCanConfirm({ plan: options.plan ?? false, yes: options.yes ?? false });
+      assertCanConfirm(options);
       await withPeer(command, (session) => deleteSnapshots(session, selection, options));
     });
 }
