@@ -50,6 +50,11 @@ const dnsFailed = [{ status: EXIT_PROBLEMS, meaning: 'records cannot be updated'
 const floatingIpFailed = [
   { status: EXIT_PROBLEMS, meaning: 'no serving node holds the address, or its hook fails' },
 ];
+const remoteCommandStatuses = [
+  { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
+  { status: 126, meaning: 'the command could not be started' },
+  { status: 127, meaning: 'the program does not exist in the container' },
+];
 
 /**
  * The exit statuses of each command by its path, apart from errors. 0 is listed if it means more
@@ -87,16 +92,8 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
   'debug drill': [{ status: EXIT_PROBLEMS, meaning: 'at least one request failed' }],
   'debug event': [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
   'app history': [{ status: EXIT_PROBLEMS, meaning: 'the history of an app is unreadable' }],
-  exec: [
-    { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
-    { status: 126, meaning: 'the command could not be started' },
-    { status: 127, meaning: 'the program does not exist in the container' },
-  ],
-  run: [
-    { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
-    { status: 126, meaning: 'the command could not be started' },
-    { status: 127, meaning: 'the program does not exist in the container' },
-  ],
+  exec: remoteCommandStatuses,
+  run: remoteCommandStatuses,
   'port-forward': [{ status: 0, meaning: 'stopped with Ctrl-C' }],
   logs: [
     { status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; with `--follow`, no error is printed' },

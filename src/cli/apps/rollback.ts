@@ -4,7 +4,6 @@ import type { RollbackRequest } from '../../generated/covey/v1/RollbackRequest.t
 import { CoveyError } from '../../lib/errors.ts';
 import { hasReason } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withFullAppName } from '../call-and-print.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { sanitizeLine } from '../output.ts';
@@ -53,15 +52,11 @@ export function rollbackCommand(): Command {
         throw new CoveyError('invalid', '`--code-only` and `--data-only` cannot be used together.', {
           hint: 'Pass only one of them, or omit both to roll back the code and the data.',
         });
-      await runOperationCommand(
-        command,
-        clusterMethods.Rollback,
-        (session) => withFullAppName({ ...options, app }, session),
-        {
-          ...options,
-          question: rollbackQuestion,
-          pinToPlan: ({ target, from }) => ({ to: target, from }),
-        },
-      );
+      const request = { ...options, app };
+      await runOperationCommand(command, clusterMethods.Rollback, request, {
+        ...options,
+        question: rollbackQuestion,
+        pinToPlan: ({ target, from }) => ({ to: target, from }),
+      });
     });
 }

@@ -1,9 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { readIfExists, writeNewFile } from '../../lib/files.ts';
+import { readIfExists, withTemporaryDirectory, writeNewFile } from '../../lib/files.ts';
 
 export interface JoinBundleOptions {
   name: string;
@@ -54,8 +53,7 @@ export async function writeJoinBundle(options: JoinBundleOptions): Promise<strin
     });
   const settings = settingsOf(options, await readSettings(options.like));
   const { issueCertificate } = await import('../../rpc/ca.ts');
-  const tempDir = await mkdtemp(join(tmpdir(), 'covey-bundle-'));
-  try {
+  await withTemporaryDirectory(join(tmpdir(), 'covey-bundle-'), async (tempDir) => {
     await issueCertificate({ name, dir, out: tempDir, san: [options.address, ...san], role: 'peer' });
     const texts = TLS_FILES.map(async (file) => `== ${file}\n${await readIfExists(join(tempDir, file))}`);
     const text = [
@@ -66,9 +64,7 @@ export async function writeJoinBundle(options: JoinBundleOptions): Promise<strin
       mode: 0o600,
       overwrite: force,
     });
-  } finally {
-    await rm(tempDir, { recursive: true });
-  }
+  });
   return out;
 }
 

@@ -1,9 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { readIfExists, writeNewFile } from '../../lib/files.ts';
+import { readIfExists, withTemporaryDirectory, writeNewFile } from '../../lib/files.ts';
 import { loadTls, type TlsMaterial } from '../../rpc/tls.ts';
 import { writeJoinBundle } from '../certificates/bundle.ts';
 import { localClusterDir } from '../clusters.ts';
@@ -77,9 +77,8 @@ function toClusterCa(dir: string, ca: string, settings: string): ClusterCa {
       const text = [...lines, ...unchanged].join('\n');
       await writeNewFile(join(dir, 'node.env'), text, { mode: 0o600, overwrite: true });
     },
-    bundle: async ({ cliAddress, ...node }, otherAddresses) => {
-      const tempDir = await mkdtemp(join(tmpdir(), 'covey-join-'));
-      try {
+    bundle: ({ cliAddress, ...node }, otherAddresses) =>
+      withTemporaryDirectory(join(tmpdir(), 'covey-join-'), async (tempDir) => {
         const like = join(tempDir, 'node.env');
         const [address = node.address, ...more] = otherAddresses;
         const sharedSettings = ['ENCRYPT', 'CONSUL', 'CERTIFICATES'].map((key) => `${key}=${setting(key)}`);
@@ -88,10 +87,7 @@ function toClusterCa(dir: string, ca: string, settings: string): ClusterCa {
         const out = join(tempDir, 'join');
         await writeJoinBundle({ ...node, san: [cliAddress], like, dir, out, force: false });
         return await readFile(out, 'utf8');
-      } finally {
-        await rm(tempDir, { recursive: true });
-      }
-    },
+      }),
   };
 }
 

@@ -46,10 +46,8 @@ function verdict({ requests, failed }: Drill['all']): string {
   return failed === 0 ? 'No request failed.' : `${failed} of ${requests} requests failed.`;
 }
 
-function stepTitle({ phase, master }: DrillPhase): string {
-  if (phase === 'redeploy') return `redeploy on ${master}`;
-  return `move ${phase === 'there' ? 'to' : 'back to'} ${master}`;
-}
+const stepTitle = (step: DrillPhase): string =>
+  step.phase === 'redeploy' ? `redeploy on ${step.master}` : rowTitle(step);
 
 const rowTitle = ({ phase, master }: DrillPhase): string =>
   phase === 'redeploy' ? 'redeploy' : `${phase === 'there' ? 'move to' : 'move back to'} ${master}`;

@@ -96,6 +96,9 @@ export async function listApps({ connection, signal }: CliSession): Promise<App[
   return (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
 }
 
+export const loadAppSettings = (app: string, { connection, signal }: CliSession) =>
+  connection.call(clusterMethods.Settings, { app }, { signal });
+
 /** Returns undefined if there is no match. @throws CoveyError `not-found` if there are several */
 function onlyMatch(typed: string, matches: readonly string[]): string | undefined {
   if (matches.length <= 1) return matches[0];

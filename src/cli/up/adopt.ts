@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
-import { findDeployedApp } from '../names/resolve.ts';
+import { findDeployedApp, loadAppSettings } from '../names/resolve.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { APP_HELP } from '../options.ts';
 import { withPeer } from '../session.ts';
@@ -34,9 +33,8 @@ export function adoptCommand(): Command {
       const changes = routeAndPathChangesOf(flags);
       assertCanConfirm(flags);
       await withPeer(command, async (session) => {
-        const { connection, signal } = session;
         const { name: app, deployId } = await findDeployedApp(typed, session);
-        const { hasSettings } = await connection.call(clusterMethods.Settings, { app }, { signal });
+        const { hasSettings } = await loadAppSettings(app, session);
         // A retry of the request that adopted the app is allowed. The peer recognizes it by its ID.
         if (hasSettings && flags.requestId !== deployId)
           throw new CoveyError('conflict', `${app} already has settings.`, {

@@ -2,8 +2,7 @@ import type { Command } from 'commander';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
-import { resolveAppName } from '../names/resolve.ts';
+import { loadAppSettings, resolveAppName } from '../names/resolve.ts';
 import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, type UpOperationFlags } from './deploy.ts';
@@ -25,11 +24,7 @@ export async function runSettingsChange(
 ): Promise<void> {
   await withPeer(command, async (session) => {
     const name = await resolveAppName(app, session);
-    const stored = await session.connection.call(
-      clusterMethods.Settings,
-      { app: name },
-      { signal: session.signal },
-    );
+    const stored = await loadAppSettings(name, session);
     if (!stored.hasSettings) throw noSettingsError(name);
     const request = { ...(await changesFor(stored, session)), app: name };
     await deployWithSettings(session, request, { ...command.opts<UpOperationFlags>(), stored });

@@ -1,7 +1,6 @@
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
-import { listApps } from '../names/resolve.ts';
+import { listApps, loadAppSettings } from '../names/resolve.ts';
 import type { CliSession } from '../session.ts';
 import { isSameDirectory } from './origin/compare-origins.ts';
 import { readLocalOrigin } from './origin/local-origin.ts';
@@ -51,9 +50,9 @@ export async function nameOfDirectory(signal: AbortSignal): Promise<string | und
 }
 
 /** Returns undefined if the caller may not read the app, or if it has just been destroyed. */
-async function loadVisibleSettings({ name }: App, { connection, signal }: CliSession) {
+async function loadVisibleSettings({ name }: App, session: CliSession) {
   try {
-    return await connection.call(clusterMethods.Settings, { app: name }, { signal });
+    return await loadAppSettings(name, session);
   } catch (thrown) {
     if (!['denied', 'not-found'].includes(asCoveyError(thrown).code)) throw thrown;
     return undefined;

@@ -6,7 +6,7 @@ import { splitProtectedSite } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
-import { listApps, resolveAppName } from '../names/resolve.ts';
+import { listApps, loadAppSettings, resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
 import { formatTable, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
@@ -94,14 +94,13 @@ function listCommand(): Command {
     .action(async (typed: string | undefined, _: object, command: Command) => {
       const name = await appOrDefault(typed, command);
       await withPeer(command, async (session) => {
-        const { connection, signal, json } = session;
         const app = await resolveAppName(name, session);
-        const settings = await connection.call(clusterMethods.Settings, { app }, { signal });
+        const settings = await loadAppSettings(app, session);
         const listed = (await listApps(session)).find((each) => each.name === app);
         // The reply has no URLs for an app without settings.
         const urls = settings.hasSettings ? settings.urls : (listed?.urls ?? []);
         const reply = { ...settings, urls, protections: listed?.protections ?? [] };
-        if (json) printJson(reply);
+        if (session.json) printJson(reply);
         else print(domainListText(reply));
       });
     });

@@ -125,12 +125,16 @@ async function localPathOf(reported: string): Promise<string> {
   return path !== '' && real.status === 'fulfilled' ? real.value : path;
 }
 
-async function findPidFile(directory: string, depth: number): Promise<string | undefined> {
-  const entries = await readdir(directory, { withFileTypes: true }).catch((thrown) => {
-    // The upload reports a directory that it cannot read.
+/** Returns the entries of a directory, or none if it is missing or unreadable. */
+export const listReadable = (directory: string) =>
+  readdir(directory, { withFileTypes: true }).catch((thrown) => {
     if (!hasCode(thrown, 'ENOENT', 'ENOTDIR', 'EACCES')) throw thrown;
     return [];
   });
+
+async function findPidFile(directory: string, depth: number): Promise<string | undefined> {
+  // The upload reports a directory that it cannot read.
+  const entries = await listReadable(directory);
   if (entries.some(({ name }) => name === PID_FILE)) return join(directory, PID_FILE);
   if (depth === 0 || entries.length > MAX_SEARCHED_ENTRIES) return undefined;
   for (const entry of entries.filter((each) => each.isDirectory())) {

@@ -1,4 +1,4 @@
-import { lstat, readdir, readFile } from 'node:fs/promises';
+import { lstat, readFile } from 'node:fs/promises';
 import { join, posix, relative } from 'node:path';
 import { parseDeployDate } from '../../app/record.ts';
 import { isDataFile, isPlaceholderFile } from '../../app/settings/data/classify.ts';
@@ -8,10 +8,10 @@ import type { SummaryPath } from '../../app/settings/summary.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { hasCode } from '../../lib/files.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { sanitizeText } from '../output.ts';
 import type { CliSession } from '../session.ts';
+import { listReadable } from './live-data.ts';
 import { queryGit } from './query-git.ts';
 import { type RemotePath, readRemotePath } from './remote-files.ts';
 
@@ -145,6 +145,7 @@ async function findLocalChanges(
 
   const pending = [{ path: '', modifiedAt: deployedAt }];
   for (const { path, modifiedAt } of pending) {
+    // A directory that only a container's user can read is not one that the user edits.
     const entries = (await listReadable(join(directory, path))).filter(({ name }) => name === (only ?? name));
     const names = entries.map(({ name }) => name);
     if (names.length === 0 || reads >= MAX_REMOTE_READS || names.some((name) => DATABASE_MARKER.test(name)))
@@ -171,10 +172,3 @@ const isIgnored = (path: string): boolean =>
   posix.basename(path) === '.git' ||
   RUNTIME_FILE.test(path) ||
   isDataFile({ path, targets: [] });
-
-/** A directory that only a container's user can read is not one that the user edits. */
-const listReadable = (directory: string) =>
-  readdir(directory, { withFileTypes: true }).catch((thrown) => {
-    if (!hasCode(thrown, 'ENOENT', 'ENOTDIR', 'EACCES')) throw thrown;
-    return [];
-  });

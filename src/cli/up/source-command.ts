@@ -3,10 +3,9 @@ import { Command } from 'commander';
 import { redactUrl } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withFullAppName } from '../call-and-print.ts';
 import { assertSeesLocalFiles } from '../local-files.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
-import { findDeployedApp } from '../names/resolve.ts';
+import { findDeployedApp, loadAppSettings } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
@@ -81,10 +80,9 @@ async function showSource(typed: string, session: CliSession): Promise<void> {
 }
 
 async function loadSource(typed: string, session: CliSession): Promise<ShownSource> {
-  const { connection, signal } = session;
   const listed = await findDeployedApp(typed, session, 'any');
   const app = listed.name;
-  const { source, project } = await connection.call(clusterMethods.Settings, { app }, { signal });
+  const { source, project } = await loadAppSettings(app, session);
   const path = project?.path ?? '';
   if (source?.upload) return { app, kind: 'upload', repo: '', branch: '', path };
   const { repo, branch } = source?.repo ? source : listed;
@@ -99,15 +97,10 @@ async function changeSource(
   const { branch = '', path = '', update = false, wait = false, yes = false } = flags;
   const requestId = flags.requestId || randomUUID();
   const request = { app, repo, branch, path, update, wait, requestId, acceptDefaults: yes };
-  await runOperationCommand(
-    command,
-    clusterMethods.ChangeSource,
-    (session) => withFullAppName(request, session),
-    {
-      ...flags,
-      question: 'Deploy the app from this source?',
-    },
-  );
+  await runOperationCommand(command, clusterMethods.ChangeSource, request, {
+    ...flags,
+    question: 'Deploy the app from this source?',
+  });
 }
 
 /** Uploads a directory like `covey up --name`, but never creates an app. */
@@ -122,8 +115,7 @@ async function changeToDirectory(
   let name = app;
   await withPeer(command, async (session) => {
     ({ name } = await findDeployedApp(app, session));
-    const { connection, signal } = session;
-    const { hasSettings } = await connection.call(clusterMethods.Settings, { app: name }, { signal });
+    const { hasSettings } = await loadAppSettings(name, session);
     if (!hasSettings)
       throw new CoveyError('refused', `${name} has no settings, so it cannot run an uploaded directory.`, {
         hint: `Run \`covey app adopt ${name}\` first, which converts the app with its data.`,

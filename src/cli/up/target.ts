@@ -3,9 +3,8 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
 import { matchName } from '../names/match.ts';
-import { listApps } from '../names/resolve.ts';
+import { listApps, loadAppSettings } from '../names/resolve.ts';
 import { switchOf } from '../options.ts';
 import { askYesOrNo, terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
@@ -72,7 +71,6 @@ export async function findUpTarget(
   { name, isExplicit }: { name: string; isExplicit: boolean },
   history: SourceHistory,
 ): Promise<UpTarget> {
-  const { connection, signal } = session;
   const apps = await listApps(session);
   const [app, ...others] = candidateApps(name, history, apps);
   const renamed = appsRenamedFrom(name, apps).map((each) => each.name);
@@ -95,7 +93,7 @@ export async function findUpTarget(
       hint: 'Choose one with `--name`, after converting it with `covey app adopt NAME`. For a new app, choose another name.',
     });
   }
-  const stored = await connection.call(clusterMethods.Settings, { app: app.name }, { signal });
+  const stored = await loadAppSettings(app.name, session);
   if (stored.hasSettings) return { name: app.name, existing: { app, stored } };
   throw new CoveyError(
     'conflict',
