@@ -83,6 +83,9 @@ export function formatTitledList(title: string, lines: readonly string[]): strin
   return [title, ...lines.map((line) => `  ${sanitizeLine(line)}`)].join('\n');
 }
 
+/** Returns a text such as `1 problem` or `2 problems`. */
+export const countText = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
 /** Formats Unix milliseconds as a UTC time, to the second. */
 export function formatUtcTime(at: number, unknown = '-'): string {
   return at === 0 ? unknown : `${new Date(at).toISOString().slice(0, 19)}Z`;

@@ -5,10 +5,9 @@ import type { Release } from '../../app/release.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason } from '../../lib/warnings.ts';
-import { indentMessage, sanitizeLine } from '../output.ts';
+import { countText, indentMessage, sanitizeLine } from '../output.ts';
 import {
   alignedSection,
-  countText,
   needLines,
   type PrintableSummary,
   portLines,

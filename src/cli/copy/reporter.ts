@@ -1,7 +1,7 @@
 import { isPlainTerminal } from '../../config/cli-environment.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import type { TreeItem } from '../../lib/file-copy/entries.ts';
-import { print, printJson, sanitizeLine } from '../output.ts';
+import { countText, print, printJson, sanitizeLine } from '../output.ts';
 import { pastableCommand } from '../suggestions.ts';
 
 /** The outcome of a copy, as `--json` prints it. */
@@ -94,12 +94,10 @@ function copyProgressText(bytes: number, totalBytes: number, elapsedMs: number):
   return `Copying: ${formatSize(bytes)} of ${formatSize(total)} (${percent}%), ${formatSize(rate)}/s`;
 }
 
-const plural = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
-
 function copySummaryText({ files, bytes, replaced, skipped }: CopySummary, destination: string): string {
   return [
-    `Copied ${plural(files, 'file')} (${formatSize(bytes)}) to ${sanitizeLine(destination)}.`,
-    ...(replaced > 0 ? [`Replaced ${plural(replaced, 'file')}.`] : []),
-    ...(skipped > 0 ? [`Skipped ${plural(skipped, 'file')}.`] : []),
+    `Copied ${countText(files, 'file')} (${formatSize(bytes)}) to ${sanitizeLine(destination)}.`,
+    ...(replaced > 0 ? [`Replaced ${countText(replaced, 'file')}.`] : []),
+    ...(skipped > 0 ? [`Skipped ${countText(skipped, 'file')}.`] : []),
   ].join(' ');
 }

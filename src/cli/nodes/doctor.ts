@@ -9,7 +9,7 @@ import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { loadPeerAccess } from '../options.ts';
-import { formatTable } from '../output.ts';
+import { countText, formatTable } from '../output.ts';
 
 // Must exceed the 8 s after which the peer times out a call to another node.
 const DOCTOR_TIMEOUT_MS = 20_000;
@@ -50,17 +50,12 @@ function doctorText({ findings }: DoctorReply): string {
     state,
     hint === '' ? found : `${joinSentences([singleLine(found)])} Fix: ${hint}`,
   ]);
-  const countInState = (expected: string) => findings.filter(({ state }) => state === expected).length;
-  const counts = [
-    countText(countInState('error'), 'error'),
-    countText(countInState('warning'), 'warning'),
-  ].filter((one) => one !== '');
+  const counts = ['error', 'warning'].flatMap((expected) => {
+    const count = findings.filter(({ state }) => state === expected).length;
+    return count === 0 ? [] : [countText(count, expected)];
+  });
   const summary = counts.length === 0 ? 'All is well.' : `${counts.join(', ')}.`;
   return `${formatTable(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'No checks were run.')}\n\n${summary}`;
-}
-
-function countText(number: number, noun: string): string {
-  return number === 0 ? '' : `${number} ${noun}${number === 1 ? '' : 's'}`;
 }
 
 /**

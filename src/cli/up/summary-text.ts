@@ -118,6 +118,3 @@ export function alignedSection(title: string, rows: readonly (readonly string[])
   const lines = cells.map((row) => row.map((cell, column) => cell.padEnd(widthOf(column))).join('  '));
   return [`${title}:`, ...lines.map((line) => `  ${line}`.trimEnd())];
 }
-
-/** Returns a text such as `1 problem` or `2 problems`. */
-export const countText = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -6,7 +6,7 @@ import { EXIT_PROBLEMS } from '../exit.ts';
 import { appsInHistory, resolveAppName } from '../names/resolve.ts';
 import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, WAIT_HELP, YES_HELP } from '../options.ts';
-import { print, printJson } from '../output.ts';
+import { countText, print, printJson } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { snapshotsText } from './snapshots.ts';
 
@@ -78,7 +78,8 @@ async function deleteSnapshots(
   if (yes && !plan) return void (await call({}, false));
   const snapshots = [...new Set((await call({}, true)).snapshots.map(({ name }) => name))];
   if (plan || snapshots.length === 0) return;
-  if (!(await askForConfirmation(`Delete ${countText(snapshots.length)} permanently?`, session))) return;
+  if (!(await askForConfirmation(`Delete ${countText(snapshots.length, 'snapshot')} permanently?`, session)))
+    return;
   // Snapshots that were created during the prompt are not deleted.
   await call({ snapshots, all: false, volumes: [] }, false);
 }
@@ -91,8 +92,6 @@ function deletionText({ snapshots, warnings, problems }: DeleteSnapshotsReply, i
   return snapshotsText(
     [],
     notes,
-    count === 0 ? 'No snapshots to delete.' : `Deleted ${countText(count)} on ${nodes}.`,
+    count === 0 ? 'No snapshots to delete.' : `Deleted ${countText(count, 'snapshot')} on ${nodes}.`,
   );
 }
-
-const countText = (count: number): string => (count === 1 ? '1 snapshot' : `${count} snapshots`);

@@ -3,11 +3,10 @@ import { type ProjectModel, projectModelSchema } from '../../../app/settings/mod
 import { originText, type UploadOrigin, uploadOriginSchema } from '../../../app/settings/upload-origin.ts';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { indentMessage } from '../../output.ts';
+import { countText, indentMessage } from '../../output.ts';
 import { type PlannedUp, printLocalWarnings, requestUpPlan } from '../../up/deploy.ts';
 import { pathChoicesOf } from '../../up/from-directory.ts';
 import { comparableRepository } from '../../up/origin/local-origin.ts';
-import { countText } from '../../up/summary-text.ts';
 import { placementRequestOf } from '../../up/target.ts';
 import { prepareUpload } from '../../up/upload/prepare-upload.ts';
 import type { UploadPaths } from '../../up/upload/project-needs.ts';
