@@ -173,7 +173,7 @@ async function checkAsTenant(source: LocalProject, limits: TenantLimits, problem
   };
   const examined = await collectProblem(problems, () =>
     validateTenantRelease(nodeCheckout, {
-      limits: tenant.limits,
+      limits,
       project,
       releaseDir: dir,
       driver,
@@ -181,10 +181,7 @@ async function checkAsTenant(source: LocalProject, limits: TenantLimits, problem
       settings,
     }),
   );
-  const submoduleRefusals = submoduleViolations(
-    (await nodeCheckout.read('.gitmodules')) ?? '',
-    tenant.limits,
-  );
+  const submoduleRefusals = submoduleViolations((await nodeCheckout.read('.gitmodules')) ?? '', limits);
   return {
     tenant,
     isRead: false, // stays false if compose rejects the project

@@ -49,7 +49,8 @@ export function checkCommand(): Command {
         if ((options.repo === undefined) !== (options.branch === undefined)) {
           command.error('error: `--repo` and `--branch` must be used together');
         }
-        if (options.repo !== undefined && (options.up || hasSettingsFlag(withAllowedDomains(options))))
+        const checked = withAllowedDomains(options);
+        if (options.repo !== undefined && (options.up || hasSettingsFlag(checked)))
           command.error('error: `--repo` cannot be used with the flags of `covey up`; use `--name`');
         const limitWithoutRole = findLimitWithoutRole(options);
         if (limitWithoutRole !== undefined)
@@ -61,11 +62,7 @@ export function checkCommand(): Command {
         const { checkResultText, upAdviceText } = await import('./check-text.ts');
         try {
           await interruptible(async (signal) => {
-            const { isOrdinary, ...result } = await checkAppDirectory(
-              dir,
-              withAllowedDomains(options),
-              signal,
-            );
+            const { isOrdinary, ...result } = await checkAppDirectory(dir, checked, signal);
             if (json) printJson(result);
             else print(checkResultText(result, options.showCaddyfile ?? false));
             if (!json && !options.as && !options.repo && isOrdinary)

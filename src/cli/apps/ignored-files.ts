@@ -1,20 +1,10 @@
-import {
-  cp,
-  mkdir,
-  mkdtemp,
-  readdir,
-  readFile,
-  realpath,
-  rm,
-  stat,
-  symlink,
-  writeFile,
-} from 'node:fs/promises';
+import { cp, mkdir, readdir, readFile, realpath, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { runCommand } from '../../lib/command.ts';
 import { ignoreCode } from '../../lib/errors.ts';
+import { withTemporaryDirectory } from '../../lib/files.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
@@ -105,25 +95,23 @@ export async function withNodeView<T>(
   omitted: readonly string[],
   work: (view: string, toRealPaths: (text: string) => string) => Promise<T>,
 ): Promise<T> {
-  const root = await realpath(await mkdtemp(path.join(tmpdir(), 'covey-check-')));
-  // Below its full path, so that `../data` maps back too.
-  const view = path.join(root, dir);
-  const link = async (subdirectory: string): Promise<void> => {
-    await mkdir(path.join(view, subdirectory), { recursive: true });
-    for (const name of await readdir(path.join(dir, subdirectory))) {
-      const file = path.join(subdirectory, name);
-      if (omitted.includes(file)) continue;
-      if (omitted.some((each) => each.startsWith(`${file}/`))) await link(file);
-      // covey reads `.env` itself, and rejects a link that leaves the project.
-      else if (file === '.env') await cp(path.join(dir, file), path.join(view, file), { recursive: true });
-      else await symlink(path.join(dir, file), path.join(view, file));
-    }
-  };
-  try {
+  return await withTemporaryDirectory(path.join(tmpdir(), 'covey-check-'), async (directory) => {
+    const root = await realpath(directory);
+    // Below its full path, so that `../data` maps back too.
+    const view = path.join(root, dir);
+    const link = async (subdirectory: string): Promise<void> => {
+      await mkdir(path.join(view, subdirectory), { recursive: true });
+      for (const name of await readdir(path.join(dir, subdirectory))) {
+        const file = path.join(subdirectory, name);
+        if (omitted.includes(file)) continue;
+        if (omitted.some((each) => each.startsWith(`${file}/`))) await link(file);
+        // covey reads `.env` itself, and rejects a link that leaves the project.
+        else if (file === '.env') await cp(path.join(dir, file), path.join(view, file), { recursive: true });
+        else await symlink(path.join(dir, file), path.join(view, file));
+      }
+    };
     await link('.');
     if (!(await readdir(view)).includes('.env')) await writeFile(path.join(view, '.env'), '');
     return await work(view, (text) => text.replaceAll(root, ''));
-  } finally {
-    await rm(root, { recursive: true });
-  }
+  });
 }

@@ -1,6 +1,7 @@
 // The API of a cluster whose peers restart while a command runs.
 import type { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
+import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
 import { type ClusterCalls, isUnknownCall } from '../../workflows/calls.ts';
@@ -52,4 +53,10 @@ export async function openClusterClient(command: Command): Promise<ClusterIdenti
       }
     },
   };
+}
+
+/** Returns the nodes that have not left the cluster. */
+export async function listClusterMembers(calls: ClusterCalls, signal: AbortSignal) {
+  const { nodes } = await calls.call<NodesReply>('Nodes', {}, signal);
+  return nodes.filter(({ state }) => state !== 'left');
 }

@@ -2,7 +2,6 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { z } from 'zod';
-import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { readIfExists, writeNewFile } from '../../lib/files.ts';
 import { localClusterDir } from '../clusters.ts';
@@ -10,7 +9,7 @@ import { assertCanConfirm, type ConfirmationOptions, shouldProceed } from '../op
 import { isJson } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { caDigestOf } from './cluster-ca.ts';
-import { openClusterClient } from './cluster-client.ts';
+import { listClusterMembers, openClusterClient } from './cluster-client.ts';
 import { installerMessages } from './installer.ts';
 import { type ClusterIdentity, type InspectedMachine, inspectAsRoot, inspectNode } from './inventory.ts';
 import { localState } from './local-state.ts';
@@ -89,8 +88,7 @@ async function planRemoval(
   targets: readonly string[],
   signal: AbortSignal,
 ): Promise<Removal> {
-  const { nodes } = await client.call<NodesReply>('Nodes', {}, signal);
-  const members = nodes.filter(({ state }) => state !== 'left');
+  const members = await listClusterMembers(client, signal);
   if (targets.length === 0) {
     const hint =
       'To use other SSH destinations, list all nodes in the command. Remove a lost node with `covey node remove NODE` first.';

@@ -10,15 +10,13 @@ import { measureTree, readTree } from '../../lib/file-copy/read-tree.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { CliSession } from '../session.ts';
+import type { DownloadOptions } from './download.ts';
 import { openLocalRoot } from './local-path.ts';
 import type { AppLocation } from './locations.ts';
 import type { CopyReporter, CopySummary } from './reporter.ts';
 
-export interface UploadOptions {
-  archive?: boolean;
+export interface UploadOptions extends DownloadOptions {
   chown?: string;
-  followLink?: boolean;
-  keepLinks?: boolean;
   force?: boolean;
 }
 

@@ -13,7 +13,7 @@ import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { terminalPrompt } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
-import { deployWithSettings, type PlannedUp, requestUpPlan } from './deploy.ts';
+import { deployWithSettings, requestUpPlan } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
 import { comparableRepository } from './origin/local-origin.ts';
 import { type ProjectSelection, selectProject } from './project-directory.ts';
@@ -98,19 +98,14 @@ async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFl
     noStart: flags.start === false,
     wait: flags.wait ?? false,
   });
-  const addDomains =
-    planned && flags.domain === undefined ? await chooseSuggestedDomains(planned, session, yes) : [];
-  if (planned?.plan.summary?.suggestedDomains.length) await assertLabelsSupported(session);
+  const suggested = planned?.plan.summary?.suggestedDomains ?? [];
+  const addDomains = flags.domain === undefined ? await chooseDomains(suggested, session, yes) : [];
+  if (suggested.length > 0) await assertLabelsSupported(session);
   if (addDomains.length === 0) await deployWithSettings(session, request, { ...flags, planned });
   else await deployWithSettings(session, { ...request, addDomains }, flags);
 }
 
-async function chooseSuggestedDomains(
-  { plan }: PlannedUp,
-  { signal }: CliSession,
-  yes: boolean,
-): Promise<string[]> {
-  const suggested = plan.summary?.suggestedDomains ?? [];
+async function chooseDomains(suggested: string[], { signal }: CliSession, yes: boolean): Promise<string[]> {
   if (yes) return suggested;
   const prompt = terminalPrompt(signal);
   return prompt ? await askForSuggestedDomains(suggested, prompt) : [];

@@ -1,11 +1,10 @@
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
-import type { NodesReply__Output as NodesReply } from '../../../generated/covey/v1/NodesReply.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { isJson } from '../../options.ts';
 import { print, printJson, sanitizeText } from '../../output.ts';
 import { interruptible } from '../../session.ts';
-import { openClusterClient } from '../cluster-client.ts';
+import { listClusterMembers, openClusterClient } from '../cluster-client.ts';
 import { inspectNode } from '../inventory.ts';
 import { onAllMachines } from '../parallel.ts';
 import { createSshMachine, type SshMachine } from '../ssh.ts';
@@ -70,12 +69,9 @@ export async function runFirewallCommand(
 
 async function allNodeMachines(command: Command, signal: AbortSignal): Promise<SshMachine[]> {
   const client = await openClusterClient(command);
-  const { nodes } = await client.call<NodesReply>('Nodes', {}, signal);
+  const members = await listClusterMembers(client, signal);
   const hint = 'To skip a node or to use other SSH destinations, list the machines in the command.';
-  return onAllMachines(
-    nodes.filter(({ state }) => state !== 'left'),
-    async (node) => (await inspectNode(client, node, hint, signal)).machine,
-  );
+  return onAllMachines(members, async (node) => (await inspectNode(client, node, hint, signal)).machine);
 }
 
 /** Everything but the rules is a comment, so that the output for one node is a valid script. */

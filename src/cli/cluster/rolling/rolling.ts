@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { z } from 'zod';
-import type { NodesReply__Output as NodesReply } from '../../../generated/covey/v1/NodesReply.ts';
 import { DAY_MS } from '../../../lib/durations.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import {
@@ -12,7 +11,7 @@ import { waitUntilClear } from '../../../workflows/rolling/readiness.ts';
 import { EXIT_PROBLEMS } from '../../exit.ts';
 import { isJson } from '../../options.ts';
 import { print, printJson, sanitizeText } from '../../output.ts';
-import { openClusterClient } from '../cluster-client.ts';
+import { listClusterMembers, openClusterClient } from '../cluster-client.ts';
 import { inspectNode, learnSshDestinations } from '../inventory.ts';
 import { localState } from '../local-state.ts';
 import { onAllMachines } from '../parallel.ts';
@@ -119,10 +118,7 @@ async function loadRun(cluster: string, command: string): Promise<RollingRun> {
 
 /** Returns the cluster's members, sorted by name. */
 async function inspectNodes({ calls, signal }: RollingContext): Promise<RollingNode[]> {
-  const { nodes } = await calls.call<NodesReply>('Nodes', {}, signal);
-  const members = nodes
-    .filter(({ state }) => state !== 'left')
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const members = (await listClusterMembers(calls, signal)).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   return onAllMachines(members, async (node) => ({
     node,
     ...(await inspectNode(calls, node, SSH_HINT, signal)),

@@ -70,14 +70,11 @@ async function sendImage(
   }: { service: string; start: ImportImageStart; onTransfer(bytes: number): void },
   signal: AbortSignal,
 ): Promise<{ state: string; architecture: string }> {
-  let startSending: () => void = () => undefined;
-  const needed = new Promise<void>((resolve) => {
-    startSending = resolve;
-  });
+  const needed = Promise.withResolvers<void>();
 
   async function* requests(ended: AbortSignal): AsyncGenerator<ImportImageInput> {
     yield { start };
-    await unlessAborted(needed, ended);
+    await unlessAborted(needed.promise, ended);
     const save = host.spawn(['docker', 'save', '--', `${start.id}`], { signal: ended });
     save.stdin.end();
     for await (const data of save.stdout) {
@@ -91,7 +88,7 @@ async function sendImage(
 
   for await (const reply of session.connection.exchange(clusterMethods.ImportImage, requests, { signal })) {
     if (reply.state !== 'needed') return reply;
-    startSending();
+    needed.resolve();
   }
   throw new CoveyError('failed', `The cluster did not confirm the image of service ${service}.`);
 }

@@ -4,7 +4,7 @@ import { defaultDriver } from '../../../config/schema.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { assertLabelsSupported } from '../../../rpc/label-support.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
-import { listApps } from '../../names/resolve.ts';
+import { listApps, loadAppSettings } from '../../names/resolve.ts';
 import { terminalPrompt } from '../../prompt.ts';
 import { analyzeDirectory, type DirectoryAnalysis } from '../../up/analyze.ts';
 import { assertDeployable, findOwner } from '../../up/from-directory.ts';
@@ -110,11 +110,7 @@ async function findImportTarget(context: ImportContext, name: string): Promise<U
     return { name };
   }
   if (app.name === name && app.importing === importSourceOf(context)) {
-    const stored = await session.connection.call(
-      clusterMethods.Settings,
-      { app: name },
-      { signal: session.signal },
-    );
+    const stored = await loadAppSettings(name, session);
     return { name, existing: { app, stored } };
   }
   const destroy = `\`covey app destroy ${app.name}\``;
