@@ -77,23 +77,27 @@ describe('the lease of a lost master', () => {
     expect(lease()).toMatchObject({ taken_by: 'node2', takes: 2 });
   });
 
-  it('is not revoked before notBefore, and not at all if it is renewed by then', async () => {
-    await put({});
-    const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
-    const lock = { key: 'lock', ...consul.lock(() => false) } as Parameters<typeof revokeLease>[1];
-    const revoking = revokeLease(
-      { kv, node: 'node2', memory: unseen, time, withdraw: async () => 0 },
-      lock,
-      { ...fence, notBefore: 9_000 },
-      signal,
-    );
-    const refused = expect(revoking).rejects.toThrow('node1 has renewed its lease');
-    await time.runTo(8_900);
-    expect(lease()?.taken_by).toBeUndefined();
-    await put({ counter: 4 });
-    await time.runTo(10_000);
-    await refused;
-  });
+  it.each([1_000, 8_000])(
+    'is not revoked at %i ms before notBefore, nor if it is renewed by then',
+    async (earlyMs) => {
+      await put({});
+      await time.runTo(9_000 - earlyMs);
+      const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
+      const lock = { key: 'lock', ...consul.lock(() => false) } as Parameters<typeof revokeLease>[1];
+      const revoking = revokeLease(
+        { kv, node: 'node2', memory: unseen, time, withdraw: async () => 0 },
+        lock,
+        { ...fence, notBefore: 9_000 },
+        signal,
+      );
+      const refused = expect(revoking).rejects.toThrow('node1 has renewed its lease');
+      await time.runTo(8_900);
+      expect(lease()?.taken_by).toBeUndefined();
+      await put({ counter: 4 });
+      await time.runTo(10_000);
+      await refused;
+    },
+  );
 
   it.each<[string, Partial<Lease>]>([
     ['was renewed', { counter: 4 }],

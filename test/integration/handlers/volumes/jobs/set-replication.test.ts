@@ -116,6 +116,7 @@ describe('the replication of snapshot sets', () => {
       });
     await write('two');
     await round();
+    expect(await names(store)).toHaveLength(4);
     expect(await newestSet(slave.store)).toEqual((await names(store)).slice(2));
   });
 
