@@ -24,9 +24,10 @@ interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Confir
 
 const snapshotHelp = `
 Stops the app, restores its replicated volumes and starts it again. By default,
-covey uses the newest snapshots on the app's master. With \`--at\` or
-\`--snapshot\`, it fetches them from any live node. It saves the current data as
-snapshots named VOLUME@TIME@+before-restore.
+covey uses the newest snapshots on the app's master, including those that it
+takes for replication, which may be only seconds old. To undo a mistake, choose
+earlier ones with \`--at\` or \`--snapshot\`, which covey fetches from any live
+node. It saves the current data as snapshots named VOLUME@TIME@+before-restore.
 
 With \`--from\`, the data comes from another app, which may be destroyed. Volumes
 are matched by their key or data path.
