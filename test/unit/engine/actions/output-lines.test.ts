@@ -4,7 +4,7 @@ import { runCommand } from '../../../../src/lib/command.ts';
 
 it('truncates a line that is larger than a gRPC message', async () => {
   const details: string[] = [];
-  const onLine = createLineReporter((_, detail) => details.push(detail));
+  const onLine = createLineReporter((detail) => details.push(detail));
   await runCommand('sh', ['-c', 'printf %05000000d 0; echo; echo end'], { onLine });
   expect(Math.max(...details.map(({ length }) => length))).toBe(2_001);
   expect(details.at(-1)).toBe('end');
@@ -23,7 +23,7 @@ it('a flood of lines is thinned out with a notice, and later lines are reported 
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const details: string[] = [];
-  const onLine = createLineReporter((_, detail) => details.push(detail));
+  const onLine = createLineReporter((detail) => details.push(detail));
   for (let count = 0; count < 100_000; count++) onLine('y');
   expect(details).toHaveLength(10_001);
   expect(details.at(-1)).toContain('some lines are not shown');
