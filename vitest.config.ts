@@ -253,7 +253,7 @@ export default defineConfig(({ mode }) => ({
           name: 'unit',
           include: ['test/unit/**/*.test.ts'],
           exclude: [...ISOLATED_UNITS, ...(mode === 'short' ? LONG_UNITS : [])],
-          env: { COVEY_TEST_MODE: mode },
+          env: { TEST_MODE: mode },
           isolate: false,
           testTimeout: 30_000,
           maxWorkers: 2, // On two cores, vitest would default to one worker.
@@ -263,7 +263,7 @@ export default defineConfig(({ mode }) => ({
         test: {
           name: 'unit-isolated',
           include: ISOLATED_UNITS,
-          env: { COVEY_TEST_MODE: mode },
+          env: { TEST_MODE: mode },
           testTimeout: 30_000,
           maxWorkers: 2,
         },
@@ -307,7 +307,7 @@ export default defineConfig(({ mode }) => ({
         test: {
           name: 'full',
           include: mode === 'full' ? FULL : ['test/{full,e2e}/**/*.test.ts'],
-          env: { COVEY_TEST_MODE: mode },
+          env: { TEST_MODE: mode },
           exclude: process.env.COVEY_FAULTS_OF ? CHOSEN : [...CHOSEN, ...SOAKS],
           globalSetup: 'test/e2e/setup.ts',
           testTimeout: 600_000,

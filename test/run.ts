@@ -105,8 +105,7 @@ async function runSuite(
   const directory = await output(command('mktemp', '-d', '-t', 'covey-test-XXXXXX'));
   const file = join(directory, 'report.json');
   try {
-    const env =
-      name === 'integration' ? [`COVEY_TEST_PACKAGE=${await buildPackage(directory, command)}`] : [];
+    const env = name === 'integration' ? [`TEST_PACKAGE=${await buildPackage(directory, command)}`] : [];
     const reporters = [
       '--reporter=default',
       '--reporter=./test/sharding/reporter.ts',

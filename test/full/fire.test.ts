@@ -135,7 +135,7 @@ function startWriter(prefix: string) {
 
 /** The integration tests restore from each kind of store, so `npm run test:full` needs only one. */
 const targets = Object.entries(BACKUP_TARGETS).filter(
-  ([name]) => process.env.COVEY_TEST_MODE !== 'full' || name === 'an S3-compatible store',
+  ([name]) => process.env.TEST_MODE !== 'full' || name === 'an S3-compatible store',
 );
 
 it.each(targets)(

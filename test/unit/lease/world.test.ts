@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../support/gossip-simulation.ts';
 import { type SimulatedFault, simulateTakeover } from '../../support/takeover-simulation.ts';
 
-const DEFAULT_RUNS = process.env.COVEY_TEST_MODE === 'short' ? 200 : 500;
+const DEFAULT_RUNS = process.env.TEST_MODE === 'short' ? 200 : 500;
 const RUNS = Number(process.env.COVEY_TAKEOVER_RUNS ?? DEFAULT_RUNS);
 const TIMEOUT_MS = Math.max(600_000, RUNS * 1_200);
 
