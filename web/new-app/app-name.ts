@@ -10,10 +10,10 @@ const isTaken = (name: string, apps: readonly Named[]): boolean =>
 /** Returns why an app cannot get this name, or undefined if it can or if the name is empty. */
 export function appNameError(name: string, apps: readonly Named[]): string | undefined {
   if (name === '') return undefined;
+  if (isTaken(name, apps)) return t('An app with this name already exists. Choose another name.');
   if (!isWellFormedAppName(name))
     return t('Use at most 40 lower-case letters, digits and hyphens, without a hyphen at either end.');
-  if (isReservedAppName(name)) return t('This name is reserved. Choose another name.');
-  return isTaken(name, apps) ? t('An app with this name already exists. Choose another name.') : undefined;
+  return isReservedAppName(name) ? t('This name is reserved. Choose another name.') : undefined;
 }
 
 /** Returns the name, with a number added if an app already has it. */
