@@ -91,6 +91,11 @@ it('seven servers become five voters, a dead voter is replaced, and no role chan
   await node(6).agent.stop('SIGKILL');
   await node(6).agent.start();
   await expectRecord(node(6), 'before');
+  // The next leader would promote node7 if it still considered node6 failed.
+  await eventually(async () => {
+    for (const { members } of nodes)
+      expect(await members.list()).toContainEqual(expect.objectContaining({ name: 'node6', state: 'alive' }));
+  });
 
   await node(2).powerOff();
   await expectVoters(node(1), '1 3 4 5 6');
