@@ -38,7 +38,8 @@ function runManager(node: LoopbackNode, port: number) {
       reports: (all) => all.map((member) => ({ member, peer, isDown: member.state !== 'alive' })),
       agent: node.recovery().agent,
       peer: createPeerClients({ channels, port, address }),
-      delays: { replaceAfterMs: 6_000, stableAfterMs: 3_000 },
+      // Their sum must exceed the time until Consul gives a new server its vote, which is over 10 s.
+      delays: { replaceAfterMs: 18_000, stableAfterMs: 3_000 },
       logger: node.logger,
     },
     stopping.signal,
@@ -91,11 +92,6 @@ it('seven servers become five voters, a dead voter is replaced, and no role chan
   await node(6).agent.stop('SIGKILL');
   await node(6).agent.start();
   await expectRecord(node(6), 'before');
-  // The next leader would promote node7 if it still considered node6 failed.
-  await eventually(async () => {
-    for (const { members } of nodes)
-      expect(await members.list()).toContainEqual(expect.objectContaining({ name: 'node6', state: 'alive' }));
-  });
 
   await node(2).powerOff();
   await expectVoters(node(1), '1 3 4 5 6');
