@@ -38,7 +38,7 @@ function runManager(node: LoopbackNode, port: number) {
       reports: (all) => all.map((member) => ({ member, peer, isDown: member.state !== 'alive' })),
       agent: node.recovery().agent,
       peer: createPeerClients({ channels, port, address }),
-      // Their sum must exceed the time until Consul gives a new server its vote, which is over 10 s.
+      // Their sum must exceed the time until Consul gives a new server its vote. 9 s is not enough.
       delays: { replaceAfterMs: 18_000, stableAfterMs: 3_000 },
       logger: node.logger,
     },
