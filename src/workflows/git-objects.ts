@@ -98,7 +98,9 @@ async function* packEntry({ type, content }: UploadObject): AsyncGenerator<Buffe
   yield packEntryHeader(type, size);
   const chunks = Buffer.isBuffer(content) ? [content] : content.read();
   if (size <= PACK_CHUNK_BYTES) {
-    yield deflateSync(Buffer.concat(await Array.fromAsync<Buffer>(chunks)));
+    const all: Buffer[] = [];
+    for await (const chunk of chunks) all.push(chunk);
+    yield deflateSync(Buffer.concat(all));
     return;
   }
   // The pipeline destroys its last stream with any error, so the iteration throws it.
