@@ -1,16 +1,22 @@
 // The two kinds of apps. `covey up` creates an app with settings. An app without them comes from
-// `covey app deploy` or from the Python handler, and keeps the behavior that its users rely on. Code asks
-// here for the difference that it needs. The compose files of both kinds are opened by `Compose`.
+// `covey app deploy` or from the Python handler, and keeps the behavior that its users rely on. This module
+// names the differences that follow from an app's record. `Compose` handles those of the compose files.
 import type { AppSettings } from './settings/settings.ts';
 
 interface AppModel {
   /** The volumes are snapshotted and replicated together, also after a stop. Otherwise, each is on its own. */
   usesSnapshotSets: boolean;
-  /** covey checks the startup itself, closes idle connections, and lets the app call its sites in a hold. */
+  /**
+   * covey runs the health checks during a start. While requests are held, it closes idle connections,
+   * and lets the app's services call the app's own sites.
+   */
   managesTraffic: boolean;
   /** covey looks for data that would be lost: replaced files, earlier snapshots and missing host paths. */
   inspectsData: boolean;
-  /** covey chooses the app's nodes and names, so it keeps its hosts, its prefix and its companions. */
+  /**
+   * covey chooses the app's nodes. No other owner may use its hosts, no other app may use names under
+   * its project, and status reports if it runs apart from apps that share its networks or volumes.
+   */
   isPlacedByCovey: boolean;
 }
 
