@@ -228,11 +228,10 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       const sleptAt = time.now();
       await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
       // An overloaded peer has had no chance to renew the lease, and the watchdog has covered for it.
-      if (time.now() - sleptAt > LEASE_STARTUP_GRACE_MS && watchdog?.appliedAt() !== undefined)
-        graceUntil = Math.max(
-          graceUntil,
-          Math.min(time.now() + LEASE_STARTUP_GRACE_MS, renewedAt + LEASE_PROMISE_MS),
-        );
+      if (time.now() - sleptAt > LEASE_STARTUP_GRACE_MS && watchdog?.appliedAt() !== undefined) {
+        const promises = [...covered.keys()].map((app) => validAt(app) + LEASE_PROMISE_MS);
+        graceUntil = Math.max(graceUntil, Math.min(time.now() + LEASE_STARTUP_GRACE_MS, ...promises));
+      }
     }
   }
 

@@ -72,6 +72,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
   const channels = createPeerChannels({ tls });
   // The lease starts before the stored nodes are read, and before gossip.
   const started: { recovery?: NodeRecovery; gossip?: NodeGossip } = {};
+  const storedNodesRead = Promise.withResolvers<void>();
   const knownNodes = () => [...(started.gossip?.members() ?? []), ...(started.recovery?.nodes() ?? [])];
   const connect = ({ name, address }: { name: string; address: string }) =>
     channels.to({ name, address, port });
@@ -85,7 +86,8 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     }),
     confirm: createConfirmationRequest({
       node,
-      nodes: knownNodes,
+      // A restarted peer has too little time for a second attempt.
+      nodes: () => storedNodesRead.promise.then(knownNodes),
       olderNodes: () =>
         started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(started.gossip)) : [],
       connect,
@@ -104,6 +106,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     onExcluded,
   });
   started.recovery = recovery;
+  storedNodesRead.resolve();
   const recoveryCheck = recovery.checkAll(signal);
   const store = await openVolumeStore(config.store);
   await sweepReleaseDirs(config.deploy);

@@ -185,6 +185,23 @@ describe('while Consul is unreachable', () => {
     expect(actions).toEqual(['5 stop a within 2']);
   });
 
+  it('a peer that has stalled asks the slave again before it stops the apps', async () => {
+    const isInStall = (moment: number) => moment > 20_000 && moment < 26_000;
+    running.add('a');
+    startPeer(['a'], 'boot 1', {
+      time: {
+        now: time.now,
+        sleep: (ms, signal) => time.sleep(isInStall(time.now() + ms) ? 26_000 - time.now() : ms, signal),
+      },
+      confirm: (_slave, signal) => time.sleep(50, signal).then(() => 'epoch'),
+      watchdog: { setDeadlines: () => undefined, appliedAt: time.now, takeKilled: () => [] },
+    });
+    await time.runTo(5_000);
+    isPartitioned = true;
+    await time.runTo(40_000);
+    expect(actions).toEqual([]);
+  });
+
   it('a peer stops the apps immediately after a reboot', async () => {
     stored = { boot: 'boot 0', incarnation: 'x', apps: ['a'], guarded: true, renewedAt: 999_999 };
     running.add('a');

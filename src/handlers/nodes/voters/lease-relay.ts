@@ -70,7 +70,7 @@ export function createRelayedLeaseKv(deps: {
  */
 export function createConfirmationRequest(deps: {
   node: string;
-  nodes: () => readonly Pick<Member, 'name' | 'address'>[];
+  nodes: () => Promise<readonly Pick<Member, 'name' | 'address'>[]>;
   olderNodes: () => readonly string[];
   connect: (member: Pick<Member, 'name' | 'address'>) => Pick<PeerConnection, 'call'>;
 }): RequestConfirmation {
@@ -78,7 +78,7 @@ export function createConfirmationRequest(deps: {
     const older = deps.olderNodes();
     if (older.length > 0)
       throw new CoveyError('refused', `An older version of covey runs on ${older.join(', ')}.`);
-    const member = deps.nodes().find(({ name }) => name === slave);
+    const member = (await deps.nodes()).find(({ name }) => name === slave);
     if (!member) throw new CoveyError('not-found', `The address of ${slave} is unknown.`);
     return (await deps.connect(member).call(peerMethods.ConfirmLease, { master: deps.node }, { signal }))
       .epoch;
