@@ -175,6 +175,8 @@ const orderCount = async (host: string) =>
 
 async function servedSerial(host: string, root = ca.root): Promise<string | undefined> {
   await expect.poll(() => node.visitTls(host, [root]), WITHIN).toMatchObject({ body: 'ok' });
+  // The servers that a reload is replacing already have the new certificate, and are about to shut down.
+  await applying;
   return (await node.visitTls(host, [root])).serial;
 }
 
