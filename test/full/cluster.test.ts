@@ -1,4 +1,4 @@
-import { mkdir } from 'node:fs/promises';
+import { glob, mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -58,6 +58,8 @@ async function must(args: string[]): Promise<string> {
   return all;
 }
 
+const sshSocketDirectories = () => Array.fromAsync(glob('/tmp/covey-ssh-*'));
+
 beforeAll(async () => {
   program = await install(await pack(), 'laptop');
   await mkdir(join(tempDir, 'machines'));
@@ -77,10 +79,14 @@ describe('two fresh machines', () => {
 
   it('form a cluster with one command each, even if a command is interrupted and repeated', async () => {
     await must(['cluster', 'init', 'root@server1', '--certificates', 'internal', ...STORE]);
+    const earlierDirectories = await sshSocketDirectories();
     // Interrupt the command halfway, as if the laptop were closed.
     const interrupted = covey(['cluster', 'add', 'root@server2', ...STORE]);
     for await (const line of interrupted.iterable({ from: 'all' }))
       if (line.includes('Building the peer image')) interrupted.kill('SIGKILL');
+    // A killed CLI cannot remove the directory of its SSH sockets.
+    for (const directory of await sshSocketDirectories())
+      if (!earlierDirectories.includes(directory)) await rm(directory, { recursive: true });
     await must(['cluster', 'add', 'root@server2', ...STORE]);
     const { nodes } = JSON.parse((await covey(['nodes', '--json'])).stdout);
     expect(nodes).toMatchObject([
