@@ -86,7 +86,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     }),
     confirm: createConfirmationRequest({
       node,
-      // A restarted peer has too little time for a second attempt.
+      // The request waits for the addresses, because a retry may come after the startup grace has ended.
       nodes: () => storedNodesRead.promise.then(knownNodes),
       olderNodes: () =>
         started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(started.gossip)) : [],

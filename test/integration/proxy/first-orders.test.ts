@@ -175,7 +175,7 @@ const orderCount = async (host: string) =>
 
 async function servedSerial(host: string, root = ca.root): Promise<string | undefined> {
   await expect.poll(() => node.visitTls(host, [root]), WITHIN).toMatchObject({ body: 'ok' });
-  // The servers that a reload is replacing already have the new certificate, and are about to shut down.
+  // On a busy machine, a reload in progress can drop the next request, which is not retried.
   await applying;
   return (await node.visitTls(host, [root])).serial;
 }
