@@ -1,4 +1,4 @@
-import { glob, mkdir, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -39,7 +39,7 @@ const addresses: Record<string, string> = {};
 /** Runs the installed CLI like a user on a laptop. Each value of `home` is a different user. */
 function covey(args: string[], home = 'home') {
   return execa(join(program, 'bin/covey'), args, {
-    env: { PATH: `${machines.programs}:${process.env.PATH}`, HOME: join(tempDir, home) },
+    env: { PATH: `${machines.programs}:${process.env.PATH}`, HOME: join(tempDir, home), TMPDIR: tempDir },
     extendEnv: false,
     reject: false,
     stdin: 'ignore',
@@ -57,8 +57,6 @@ async function must(args: string[]): Promise<string> {
   expect({ args, exitCode, all }).toEqual({ args, exitCode: 0, all: expect.any(String) });
   return all;
 }
-
-const sshSocketDirectories = () => Array.fromAsync(glob('/tmp/covey-ssh-*'));
 
 beforeAll(async () => {
   program = await install(await pack(), 'laptop');
@@ -79,14 +77,10 @@ describe('two fresh machines', () => {
 
   it('form a cluster with one command each, even if a command is interrupted and repeated', async () => {
     await must(['cluster', 'init', 'root@server1', '--certificates', 'internal', ...STORE]);
-    const earlierDirectories = await sshSocketDirectories();
     // Interrupt the command halfway, as if the laptop were closed.
     const interrupted = covey(['cluster', 'add', 'root@server2', ...STORE]);
     for await (const line of interrupted.iterable({ from: 'all' }))
       if (line.includes('Building the peer image')) interrupted.kill('SIGKILL');
-    // A killed CLI cannot remove the directory of its SSH sockets.
-    for (const directory of await sshSocketDirectories())
-      if (!earlierDirectories.includes(directory)) await rm(directory, { recursive: true });
     await must(['cluster', 'add', 'root@server2', ...STORE]);
     const { nodes } = JSON.parse((await covey(['nodes', '--json'])).stdout);
     expect(nodes).toMatchObject([

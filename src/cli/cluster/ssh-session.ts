@@ -1,6 +1,9 @@
 // The SSH settings that apply to all connections of one `covey cluster` command.
+
 import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { runCommand } from '../../lib/command.ts';
 
@@ -23,9 +26,13 @@ export function startSshSession(identities: readonly string[]): void {
   session = { identities, targets: [] };
 }
 
-async function createSocketDir(): Promise<string> {
-  // The path of a socket is limited to about 100 characters, which TMPDIR on macOS nearly uses up.
-  const socketDir = await mkdtemp('/tmp/covey-ssh-');
+/** A socket's path has at most 104 bytes, and ssh splits it at spaces and expands `%`. */
+const USABLE_SOCKET_PARENT = /^[\w./-]{1,60}$/;
+
+/** Creates a directory for the control sockets of `ssh`, which is removed when the process exits. */
+export async function createSshSocketDir(): Promise<string> {
+  const parent = USABLE_SOCKET_PARENT.test(tmpdir()) ? tmpdir() : '/tmp';
+  const socketDir = await mkdtemp(join(parent, 'covey-ssh-'));
   // The connections close when they are idle.
   process.once('exit', () => rmSync(socketDir, { recursive: true, force: true }));
   return socketDir;
@@ -55,7 +62,7 @@ export async function sshSessionOptions(
     if (!targets.includes(target)) targets.push(target);
     // The user's own shared connection may be the only way in, for example with a second factor.
     if (isShared && configured('controlpath').length === 0) {
-      session.socketDir ??= createSocketDir();
+      session.socketDir ??= createSshSocketDir();
       settings.push(
         'ControlMaster=auto',
         `ControlPath=${await session.socketDir}/${targets.indexOf(target)}`,

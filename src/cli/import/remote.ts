@@ -1,10 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
 import { execa, type ResultPromise } from 'execa';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
 import { runCommand } from '../../lib/command.ts';
 import { createSshLogin, sshArguments } from '../cluster/ssh.ts';
+import { createSshSocketDir } from '../cluster/ssh-session.ts';
 
 const STREAM_SETTINGS = {
   stdin: 'pipe',
@@ -46,9 +45,6 @@ export interface RemoteHost {
 const IDLE_SECONDS = 120;
 const CLOSE_TIMEOUT_MS = 5_000;
 
-/** A socket's path has at most 104 bytes, and ssh splits it at spaces and expands `%`. */
-const USABLE_SOCKET_PARENT = /^[\w./-]{1,60}$/;
-
 /**
  * Opens the SSH connection. If it breaks, the next command opens a new one.
  * @param options.identity the file of a private key
@@ -58,8 +54,7 @@ export async function connectRemoteHost(
   destination: string,
   { identity, signal }: { identity?: string | undefined; signal: AbortSignal },
 ): Promise<RemoteHost> {
-  const parent = USABLE_SOCKET_PARENT.test(tmpdir()) ? tmpdir() : '/tmp';
-  const directory = await mkdtemp(join(parent, 'covey-ssh-'));
+  const directory = await createSshSocketDir();
   const settings = [
     'ControlMaster=auto',
     `ControlPath=${directory}/socket`,
