@@ -1,7 +1,7 @@
 import { type Clock, systemClock } from './clock.ts';
 import { asCoveyError, type CoveyError } from './errors.ts';
 import { createLogFilter } from './log-filter.ts';
-import { sleep, sleepOrThrow, sleepUntilTick } from './sleep.ts';
+import { sleepUntilTick } from './sleep.ts';
 
 /** The range of an exponential backoff, in milliseconds. */
 export interface BackoffRange {
@@ -12,6 +12,38 @@ export interface BackoffRange {
 /** Returns the delay after `failures` consecutive failures: `first` after one, then doubling. */
 export const backoffDelay = (failures: number, { first, longest }: BackoffRange): number =>
   Math.min(longest, first * 2 ** (failures - 1));
+
+/** Returns undefined to be called again. */
+type Check<T> = () => T | undefined | Promise<T | undefined>;
+
+interface LoopOptions {
+  /** The delay between two checks. A function is called before each delay. */
+  intervalMs: number | (() => number);
+  /** Default: no limit. */
+  timeoutMs?: number;
+  /** Default: no limit. */
+  maxChecks?: number;
+  clock?: Clock;
+}
+
+/**
+ * The polling loop. Runs a check immediately and then repeatedly, and returns its first result other
+ * than undefined. Returns undefined once a limit is reached or the signal has aborted.
+ */
+export async function pollFor<T>(
+  check: Check<T>,
+  { intervalMs, timeoutMs = Number.POSITIVE_INFINITY, maxChecks, clock = systemClock }: LoopOptions,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<T | undefined> {
+  const deadline = clock.now() + timeoutMs;
+  for (let checks = 1; ; checks++) {
+    const result = await check();
+    if (result !== undefined || signal.aborted) return result;
+    if (checks === maxChecks || clock.now() >= deadline) return undefined;
+    await clock.sleep(typeof intervalMs === 'number' ? intervalMs : intervalMs(), signal);
+    if (signal.aborted) return undefined;
+  }
+}
 
 interface PollOptions {
   intervalMs: number;
@@ -34,12 +66,11 @@ interface PollOptions {
  */
 export async function poll(task: () => unknown, options: PollOptions, signal: AbortSignal): Promise<void> {
   const { intervalMs, retryMs = intervalMs, clock = systemClock, reportRepeats, onError } = options;
-  const wait = (ms: number) => (options.isAligned ? sleepUntilTick(ms, signal) : clock.sleep(ms, signal));
+  const loopClock: Clock = { ...systemClock, sleep: options.isAligned ? sleepUntilTick : clock.sleep };
   const errors = createLogFilter();
   let failures = 0;
-  if (options.waitsFirst) await wait(intervalMs);
-  while (!signal.aborted) {
-    let delayMs: number;
+  let delayMs = intervalMs;
+  async function run(): Promise<undefined> {
     try {
       delayMs = (await task()) === false ? retryMs : intervalMs;
       failures = 0;
@@ -50,31 +81,38 @@ export async function poll(task: () => unknown, options: PollOptions, signal: Ab
       if (!signal.aborted && (reportRepeats || errors.isNew(error.message))) onError(error);
       delayMs = backoffDelay(++failures, { first: retryMs, longest: intervalMs });
     }
-    await wait(delayMs);
   }
+  if (options.waitsFirst) await loopClock.sleep(intervalMs, signal);
+  if (!signal.aborted) await pollFor(run, { intervalMs: () => delayMs, clock: loopClock }, signal);
 }
+
+/** Like `pollFor`, but rejects with an `AbortError` if the signal aborts. */
+async function pollOrThrow<T>(check: Check<T>, options: LoopOptions, signal: AbortSignal) {
+  const result = await pollFor(check, options, signal);
+  if (result === undefined && signal.aborted)
+    throw new DOMException('The operation was aborted', { name: 'AbortError', cause: signal.reason });
+  return result;
+}
+
+/** Polls until the check returns a result or throws. Rejects with an `AbortError` if the signal aborts. */
+export const pollWithoutTimeout = async <T>(
+  check: Check<T>,
+  intervalMs: LoopOptions['intervalMs'],
+  signal: AbortSignal,
+): Promise<T> => (await pollOrThrow(check, { intervalMs }, signal)) as T;
 
 /**
- * Checks a condition immediately and then repeatedly. Returns false if it is still not met after
- * `timeoutMs`. Rejects with an `AbortError` if the signal aborts.
+ * Checks a condition immediately and then repeatedly. Returns false if it is still not met when a
+ * limit is reached. Rejects with an `AbortError` if the signal aborts.
  */
-export async function pollUntil(
+export const pollUntil = async (
   isMet: () => boolean | Promise<boolean>,
-  { intervalMs, timeoutMs }: { intervalMs: number; timeoutMs: number },
+  options: LoopOptions,
   signal: AbortSignal,
-): Promise<boolean> {
-  const deadline = performance.now() + timeoutMs;
-  while (!(await isMet())) {
-    if (performance.now() >= deadline) return false;
-    await sleepOrThrow(intervalMs, signal);
-  }
-  return true;
-}
+): Promise<boolean> =>
+  (await pollOrThrow(async () => (await isMet()) || undefined, options, signal)) ?? false;
 
-interface RetryOptions {
-  intervalMs: number;
-  /** Default: no limit. */
-  timeoutMs?: number;
+interface RetryOptions extends Omit<LoopOptions, 'maxChecks'> {
   /** Is called before each retry. Default: every error is retried. */
   shouldRetry?(error: CoveyError): boolean;
 }
@@ -85,18 +123,20 @@ interface RetryOptions {
  */
 export async function retry<T>(
   attempt: () => Promise<T>,
-  { intervalMs, timeoutMs = Number.POSITIVE_INFINITY, shouldRetry = () => true }: RetryOptions,
+  { timeoutMs = Number.POSITIVE_INFINITY, shouldRetry = () => true, ...options }: RetryOptions,
   signal?: AbortSignal,
 ): Promise<T> {
-  const deadline = performance.now() + timeoutMs;
-  for (;;) {
+  const { clock = systemClock } = options;
+  const deadline = clock.now() + timeoutMs;
+  async function run(): Promise<{ value: T } | undefined> {
     try {
-      return await attempt();
+      return { value: await attempt() };
     } catch (thrown) {
-      if (signal?.aborted || performance.now() >= deadline || !shouldRetry(asCoveyError(thrown)))
-        throw thrown;
+      if (signal?.aborted || clock.now() >= deadline || !shouldRetry(asCoveyError(thrown))) throw thrown;
+      return undefined;
     }
-    await sleep(intervalMs, signal);
-    signal?.throwIfAborted();
   }
+  const result = await pollFor(run, options, signal);
+  if (result === undefined) throw signal?.reason;
+  return result.value;
 }

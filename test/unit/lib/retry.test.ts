@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { backoffDelay, poll, pollUntil } from '../../../src/lib/retry.ts';
+import { describe, expect, it } from 'vitest';
+import { backoffDelay, poll, pollFor, pollUntil } from '../../../src/lib/retry.ts';
 
 it('the backoff starts at the first delay and doubles up to the longest', () => {
   const delays = [1, 2, 3, 4, 5_000].map((failures) => backoffDelay(failures, { first: 100, longest: 500 }));
@@ -71,5 +71,31 @@ it('pollUntil returns whether the condition was met in time, and rejects after a
   expect(await pollUntil(() => false, { ...times, timeoutMs: 5 }, signal)).toBe(false);
   await expect(pollUntil(() => false, times, AbortSignal.abort())).rejects.toMatchObject({
     name: 'AbortError',
+  });
+});
+
+describe('pollFor', () => {
+  it('returns the first result other than undefined, including null and false', async () => {
+    for (const expected of [null, false, 0]) {
+      const results = [undefined, undefined, expected];
+      expect(await pollFor(() => results.shift(), { intervalMs: 1 })).toBe(expected);
+    }
+  });
+
+  it('stops after the maximum number of checks, without a delay after the last one', async () => {
+    let checks = 0;
+    let delays = 0;
+    const check = () => void checks++;
+    expect(await pollFor(check, { intervalMs: () => ++delays, maxChecks: 3 })).toBeUndefined();
+    expect({ checks, delays }).toEqual({ checks: 3, delays: 2 });
+  });
+
+  it('does not check again after the signal has aborted during a delay', async () => {
+    const controller = new AbortController();
+    let checks = 0;
+    const polling = pollFor(() => void checks++, { intervalMs: 60_000 }, controller.signal);
+    setImmediate(() => controller.abort());
+    expect(await polling).toBeUndefined();
+    expect(checks).toBe(1);
   });
 });
