@@ -1,9 +1,9 @@
 // The two kinds of apps. `covey up` creates an app with settings. An app without them comes from
 // `covey app deploy` or from the Python handler, and keeps the behavior that its users rely on. This module
-// names the differences that follow from an app's record. `Compose` handles those of the compose files.
+// names the differences, and other code asks for one of them. `Compose` applies the settings to the compose files.
 import type { AppSettings } from './settings/settings.ts';
 
-interface AppModel {
+export interface AppModel {
   /** The volumes are snapshotted and replicated together, also after a stop. Otherwise, each is on its own. */
   usesSnapshotSets: boolean;
   /**
@@ -18,11 +18,25 @@ interface AppModel {
    * its project, and status reports if it runs apart from apps that share its networks or volumes.
    */
   isPlacedByCovey: boolean;
+  /**
+   * covey adapts the compose files: it generates the routes, the container names and the volumes, and
+   * provides the variables. Otherwise, CADDYFILE, HAPROXY and the volume driver are written by hand.
+   */
+  adaptsProject: boolean;
+  /** The app could only be created when every node had at least version 0.3.0. */
+  provesNodeSupport: boolean;
 }
 
 export function appModelOf({ settings }: { readonly settings?: object | null | undefined }): AppModel {
   const isSet = Boolean(settings);
-  return { usesSnapshotSets: isSet, managesTraffic: isSet, inspectsData: isSet, isPlacedByCovey: isSet };
+  return {
+    usesSnapshotSets: isSet,
+    managesTraffic: isSet,
+    inspectsData: isSet,
+    isPlacedByCovey: isSet,
+    adaptsProject: isSet,
+    provesNodeSupport: isSet,
+  };
 }
 
 /**

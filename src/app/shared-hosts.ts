@@ -1,4 +1,5 @@
 import { usesClientAuth } from './definition/sites.ts';
+import { appModelOf } from './model.ts';
 import type { AppRecord } from './record.ts';
 
 interface App {
@@ -26,8 +27,8 @@ export function findSharedHosts<T extends App>(apps: readonly T[]): [host: strin
  * relayed.
  */
 export function areRelayed(apps: readonly App[]): boolean {
-  const hasSettings = apps.some(({ record }) => record.settings);
-  return hasSettings && !apps.some(({ record }) => usesClientAuth(record.caddyfile ?? ''));
+  const isSupported = apps.some(({ record }) => appModelOf(record).provesNodeSupport);
+  return isSupported && !apps.some(({ record }) => usesClientAuth(record.caddyfile ?? ''));
 }
 
 /**

@@ -1,3 +1,4 @@
+import { appModelOf } from '../app/model.ts';
 import type { Member } from '../consul/members.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { APP_SETTINGS_CAPABILITY, type Fact } from '../observed/facts.ts';
@@ -77,7 +78,8 @@ export function assertSupportedByAllNodes(
   // Reports are lost if all other peers restart while a node is down. An app with settings, a
   // stop or a wildcard shows that the cluster has passed this check before.
   const hasPassed = records.readable.some(
-    ({ record }) => record.settings || record.stopped || record.domains.some(isWildcardHost),
+    ({ record }) =>
+      appModelOf(record).provesNodeSupport || record.stopped || record.domains.some(isWildcardHost),
   );
   const unknown = nodes.filter(({ peer, isDown }) => !peer && !(isDown && hasPassed));
   if (unknown.length > 0)

@@ -1,4 +1,5 @@
 import { hasOwnPorts } from '../app/definition/sites.ts';
+import { appModelOf } from '../app/model.ts';
 import type { AppRecord } from '../app/record.ts';
 import { siteHosts } from '../app/shared-hosts.ts';
 import { isAppStopped, isBalancingSuspended, stoppedSiteIndexes } from '../app/stopped.ts';
@@ -167,7 +168,7 @@ export function buildCaddyApp(
   const { hasSite = false, isAside = false } = cutover?.standing ?? {};
   const containers = Object.values(ct);
   const stopped = record.stopped && { stoppedSites: stoppedSiteIndexes(record) };
-  const fields = { ...stopped, ...(record.settings && { hasSettings: true }) };
+  const fields = { ...stopped, ...(appModelOf(record).managesTraffic && { hasSettings: true }) };
   const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance, ...fields };
   const app = isAside ? { ...own, isAside } : own;
   return withCaddyBalance(withProtectedSites(app, record), record, node);

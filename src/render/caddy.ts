@@ -43,7 +43,7 @@ export interface CaddyApp {
   readonly caddyfile: string;
   /** The hostnames by which Caddy reaches the app's containers. Absent if they are unknown. */
   readonly containers?: readonly string[];
-  /** Set if the app has settings. Its long polls are then counted as streams. */
+  /** `AppModel.managesTraffic`, under its stored name. Long polls are then counted as streams. */
   readonly hasSettings?: boolean | undefined;
   /** Whether the app's addresses respond with the maintenance page. */
   readonly maintenance: boolean;

@@ -39,7 +39,7 @@ const CONTAINER_ID = /^[0-9a-f]{12}$|^[0-9a-f]{64}$/;
 export function tenantHostNameFault(
   written: string,
   service: string,
-  { project, taken, proxiedServices, hasSettings }: PolicyScope,
+  { project, taken, proxiedServices, isAdapted }: PolicyScope,
 ): NameFault {
   const name = written.toLowerCase();
   const instead = 'Choose another name.';
@@ -49,9 +49,9 @@ export function tenantHostNameFault(
     (other) => withoutReplicaNumber(other.toLowerCase()) === withoutReplicaNumber(name),
   );
   // The name of an app with settings is any word, so other names may start with it by chance.
-  if (hasProjectPrefix(project, name) && !isTaken && !hasSettings) return undefined;
+  if (hasProjectPrefix(project, name) && !isTaken && !isAdapted) return undefined;
   if (RESERVED_NAME.test(name)) return { what: `${written} is reserved for the cluster`, instead };
-  const pattern = hasSettings && isProxied ? ANY_CONTAINER_NAME : APP_CONTAINER_NAME;
+  const pattern = isAdapted && isProxied ? ANY_CONTAINER_NAME : APP_CONTAINER_NAME;
   if (isTaken || CONTAINER_ID.test(name) || (pattern.test(name) && !hasProjectPrefix(project, name)))
     return { what: `${written} could be the name of another app's container`, instead };
   if (!/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/.test(name))

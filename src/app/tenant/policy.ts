@@ -89,7 +89,7 @@ const IN_REPOSITORY = forbid('Use `file` with a file in the repository.');
  * in the app's variable instead, and a missing one stops the deploy.
  */
 const fromVariable: PolicyRule = (value, path, scope) =>
-  scope.hasSettings ? [] : IN_REPOSITORY(value, path, scope);
+  scope.isAdapted ? [] : IN_REPOSITORY(value, path, scope);
 
 const file = {
   name: allowAny,
@@ -149,7 +149,7 @@ export function checkTenantPolicy(
     ...scope,
     services: Object.keys(declared),
     fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) =>
-      each?.file || (scope.hasSettings && (each?.environment || each?.external)) ? [name] : [],
+      each?.file || (scope.isAdapted && (each?.environment || each?.external)) ? [name] : [],
     ),
     proxiedServices: proxied.map(([name]) => name.toLowerCase()),
     proxiedNetworks: [CLUSTER_NETWORK, ...Object.keys(networks ?? {})].filter(isClusterNetwork),
@@ -160,7 +160,7 @@ export function checkTenantPolicy(
   const faults = [...mappingRule(topRules)(config, [], fullScope), ...routeFaults(config, fullScope)];
   // These keys would make covey treat the release as pinned, or as having settings.
   const reserved = Object.keys(config ?? {}).filter(
-    (key) => /^x-covey-/.test(key) && !(scope.hasSettings && APPLIED_SETTINGS_KEYS.includes(key)),
+    (key) => /^x-covey-/.test(key) && !(scope.isAdapted && APPLIED_SETTINGS_KEYS.includes(key)),
   );
   faults.push(
     ...reserved.map((key) => ({

@@ -20,8 +20,8 @@ export interface PolicyScope {
   readonly fileSecrets: readonly string[];
   /** The container names of apps that do not belong to the tenant. */
   readonly taken: readonly string[];
-  /** True if `applySettings` produced the model. */
-  readonly hasSettings?: boolean;
+  /** See `AppModel.adaptsProject`. */
+  readonly isAdapted?: boolean;
   /** The keys of the networks that Caddy joins. */
   readonly proxiedNetworks?: readonly string[];
 }

@@ -27,14 +27,14 @@ function maxThinnedSnapshots(labels: Labels): number {
 }
 
 /** Limits the snapshots that the labels of a volume request. */
-export const scheduleRule: PolicyRule = (value, path, { hasSettings }) => {
+export const scheduleRule: PolicyRule = (value, path, { isAdapted }) => {
   const labels = (value ?? {}) as Labels;
   const [interval = 0] = ignoreInvalid(() => [replicationIntervalOf(labels)]);
-  if (hasSettings && interval > 0 && interval < MIN_REPLICATION_INTERVAL_S * 1000) {
+  if (isAdapted && interval > 0 && interval < MIN_REPLICATION_INTERVAL_S * 1000) {
     const what = `\`${REPLICATE_LABEL}\` is shorter than ${MIN_REPLICATION_INTERVAL_S}s`;
     return [{ path, what, instead: 'Use a longer interval, or remove the label.' }];
   }
-  const countSnapshots = hasSettings ? maxThinnedSnapshots : maxRetainedSnapshots;
+  const countSnapshots = isAdapted ? maxThinnedSnapshots : maxRetainedSnapshots;
   const [count = 0] = ignoreInvalid(() => [countSnapshots(labels)]);
   if (count <= MAX_SNAPSHOTS) return [];
   const what = `the schedule would retain more than ${MAX_SNAPSHOTS} snapshots`;

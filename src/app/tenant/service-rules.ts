@@ -163,10 +163,10 @@ const tmpfs: PolicyRule = eachItemRule(
   }),
 );
 
-const port: PolicyRule = (value, path, { limits, hasSettings }) => {
+const port: PolicyRule = (value, path, { limits, isAdapted }) => {
   const { target, published } = value as Record<string, unknown>;
   const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
-  const alternative = hasSettings
+  const alternative = isAdapted
     ? `To close the port, add \`--unpublish ${from}\`.`
     : 'For a site, use `CADDYFILE` instead.';
   const instead = `${portRangeHint(limits.ports)} ${alternative}`;
@@ -187,7 +187,7 @@ const port: PolicyRule = (value, path, { limits, hasSettings }) => {
 const network: PolicyRule = (value, path, scope) => {
   // Fixed addresses are forbidden: on a shared network, one could be another container's.
   // In an app with settings, each `container_name` is an alias on networks that Caddy does not join.
-  const isPrivate = scope.hasSettings && !scope.proxiedNetworks?.includes(path.at(-1) ?? '');
+  const isPrivate = scope.isAdapted && !scope.proxiedNetworks?.includes(path.at(-1) ?? '');
   const allowed = {
     aliases: isPrivate ? allowAny : eachItemRule(aliasRule),
     priority: allowAny,

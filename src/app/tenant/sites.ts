@@ -138,7 +138,7 @@ const routedModelSchema = z.object({
 export function routeFaults(config: unknown, scope: PolicyScope): PolicyFault[] {
   const model = routedModelSchema.parse(config ?? {});
   // Without settings, the compose file itself has this key, which is a violation of its own.
-  if (!scope.hasSettings) delete model[ROUTES_KEY];
+  if (!scope.isAdapted) delete model[ROUTES_KEY];
   return Object.entries(model.services).flatMap(([service, { environment }]) => {
     const written = {
       CADDYFILE: writtenRoutesOf(model, service, 'CADDYFILE'),

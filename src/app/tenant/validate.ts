@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { TenantLimits } from '../../access/people.ts';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
+import { appModelOf } from '../model.ts';
 import { type AppSettings, RELEASE_SETTINGS_FILE, releaseSettingsSchema } from '../settings/settings.ts';
 import { dockerfileFault } from './build-rules.ts';
 import { type CheckoutReader, scanComposeFiles } from './compose-files.ts';
@@ -61,7 +62,7 @@ export async function validateTenantRelease(
   const leaving = await checkout.leaving(referencedHostPaths(config));
   const configViolations = checkTenantPolicy(
     config,
-    { ...context, leaving, hasSettings: settings !== undefined },
+    { ...context, leaving, isAdapted: appModelOf({ settings }).adaptsProject },
     read.sources,
   );
   return {

@@ -12,7 +12,7 @@ import {
 } from '../../lib/files.ts';
 import { serializeModel } from './model.ts';
 import { PINNED_FILE } from './pinned.ts';
-import { readReleaseSettings } from './release-settings.ts';
+import { readReleaseModel } from './release-settings.ts';
 
 /** In the order in which compose searches for them. */
 export const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
@@ -197,8 +197,7 @@ export async function readPinnedModel(dir: string): Promise<unknown> {
  * Errors: `invalid` if `.env` links out of the directory or is not a regular file.
  */
 export async function writeCoveyEnvLines(dir: string, project: string): Promise<void> {
-  const hasLink =
-    (await readReleaseSettings(dir)) !== undefined && (await isLink(path.join(dir, VALUES_LINK)));
+  const hasLink = (await readReleaseModel(dir)).adaptsProject && (await isLink(path.join(dir, VALUES_LINK)));
   const file = path.join(dir, hasLink ? VALUES_LINK : PINNED_FILE);
   const lines = [MARKER, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${file}`];
   const text = withoutCoveyLines(await readEnv(dir));

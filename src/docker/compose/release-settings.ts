@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { withoutUrlCredentials } from '../../access/repositories.ts';
+import { type AppModel, appModelOf } from '../../app/model.ts';
 import {
   RELEASE_SETTINGS_FILE,
   type ReleaseSettings,
@@ -31,3 +32,7 @@ export async function readReleaseSettings(dir: string): Promise<ReleaseSettings 
   const text = await readIfExists(posix.join(dir, RELEASE_SETTINGS_FILE));
   return text === undefined ? undefined : releaseSettingsSchema.parse(JSON.parse(text));
 }
+
+/** Returns the model of the app to which a release directory belongs. */
+export const readReleaseModel = async (dir: string): Promise<AppModel> =>
+  appModelOf({ settings: await readReleaseSettings(dir) });

@@ -115,7 +115,7 @@ export function withTenancy(
         : [`${mode} (service ${name})`],
     ),
   ]);
-  const nameScope = { project: rest.name, sharedKeys, hasSettings: ROUTES_KEY in rest };
+  const nameScope = { project: rest.name, sharedKeys, hasGeneratedRoutes: ROUTES_KEY in rest };
   rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(name, each, nameScope)));
   const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
     if (sharedKeys.includes(key)) return [key, { ...each, name: tenantNetworkOf(tenant) }];
@@ -229,8 +229,8 @@ function shadowingNames(
   {
     project,
     sharedKeys,
-    hasSettings,
-  }: { project: string; sharedKeys: readonly string[]; hasSettings: boolean },
+    hasGeneratedRoutes,
+  }: { project: string; sharedKeys: readonly string[]; hasGeneratedRoutes: boolean },
 ): string[] {
   const { networks, hostname, container_name: container } = service;
   const joined = sharedKeys.filter((key) => key in (networks ?? {}));
@@ -240,7 +240,7 @@ function shadowingNames(
   const shadowing = names.filter((each) => {
     const lower = each.toLowerCase();
     const [, owner] =
-      CONTAINER_NAME.exec(lower) ?? (hasSettings ? ANY_CONTAINER_NAME.exec(lower) : null) ?? [];
+      CONTAINER_NAME.exec(lower) ?? (hasGeneratedRoutes ? ANY_CONTAINER_NAME.exec(lower) : null) ?? [];
     return each.includes('.') || (owner !== undefined && owner !== project);
   });
   return [...shadowing, ...(container ? [container] : [])].map((each) => `${each} (service ${name})`);

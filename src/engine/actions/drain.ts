@@ -5,7 +5,8 @@ import { countConnectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
+import { pollWithoutTimeout } from '../../lib/retry.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { UpstreamRequests } from '../../proxy/caddy/requests.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
@@ -62,7 +63,7 @@ export const createDrainStep = (network: string) =>
       flush: z.boolean().optional(),
       /** The sites neither check access nor buffer bodies before they proxy a request. */
       direct: z.boolean().optional(),
-      /** The app has settings, so Caddy's idle connections to its containers are closed too. */
+      /** `AppModel.managesTraffic`: Caddy's idle connections to the containers are closed too. */
       hasSettings: z.boolean().optional(),
       /** The result of the `hold` step. The coordinator fills it in, and the undo needs it. */
       baseline: baselineSchema.optional(),
@@ -220,18 +221,21 @@ async function pollUntilZero(
       () => undefined, // The loop then runs until its timeout.
     );
     let quietSince: number | undefined;
-    for (;;) {
+    let delayMs = POLL_INTERVAL_MS;
+    const check = async (): Promise<true | undefined> => {
       const polledAt = performance.now();
       const wasIdle = isIdle;
       const count = await countInFlight(withDeadline);
       quietSince = count === 0 ? (quietSince ?? since ?? performance.now()) : undefined;
-      if (wasIdle && quietSince !== undefined && polledAt - quietSince >= quiet) return;
+      if (wasIdle && quietSince !== undefined && polledAt - quietSince >= quiet) return true;
       if (count > 0 && count !== lastCount) report(`${count} in flight`);
       lastCount = count;
       const remainingMs =
         quietSince === undefined || !wasIdle ? POLL_INTERVAL_MS : quietSince + quiet - performance.now();
-      await sleepOrThrow(Math.max(1, Math.min(POLL_INTERVAL_MS, remainingMs)), withDeadline);
-    }
+      delayMs = Math.max(1, Math.min(POLL_INTERVAL_MS, remainingMs));
+      return undefined;
+    };
+    await pollWithoutTimeout(check, () => delayMs, withDeadline);
   } catch (thrown) {
     signal.throwIfAborted();
     // The wait timed out, or counting failed. The containers must be stopped in either case.

@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
-import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, lastRunLogTail, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollWithoutTimeout } from '../../lib/retry.ts';
 import { createWarning, warningFields } from '../../lib/warnings.ts';
 import { delayField, NOTABLE_DELAY_MS } from '../delays.ts';
 import { warningsOfResult } from '../results.ts';
@@ -124,18 +124,18 @@ export const healthStep = defineNodeStep({
     const onPending = (pending: PendingContainer) => {
       last = pending;
     };
-    const hasSettings = (await readReleaseSettings(action.folder)) !== undefined;
+    const { managesTraffic } = await readReleaseModel(action.folder);
     if (action.isFailover) {
-      const started = await waitForFailoverStartup(deps.engine, { ...action, hasSettings }, options);
+      const started = await waitForFailoverStartup(deps.engine, { ...action, managesTraffic }, options);
       return { unnamed: writableAnonymousVolumes(started.containers), ...warningFields(started.warnings) };
     }
     const baseline =
-      action.baseline ?? (hasSettings ? await baselineOfReplaced(deps, action, options) : undefined);
-    const target = { ...action, baseline, hasSettings, isKnown, hangTimeoutMs, holdEnds, onPending };
+      action.baseline ?? (managesTraffic ? await baselineOfReplaced(deps, action, options) : undefined);
+    const target = { ...action, baseline, managesTraffic, isKnown, hangTimeoutMs, holdEnds, onPending };
     const warnings = new Map<Upstream, Problem>();
     const onOtherProtocol: ReadinessTarget['onOtherProtocol'] = (site, protocol) =>
       warnings.set(site, otherProtocolWarning(site, protocol));
-    const up = await waitUntilUp(deps, hasSettings ? { ...target, onOtherProtocol } : target, options);
+    const up = await waitUntilUp(deps, managesTraffic ? { ...target, onOtherProtocol } : target, options);
     const delay = last && delayField(last.reason, [last.service], performance.now() - startedAt);
     return {
       unnamed: writableAnonymousVolumes(up),
@@ -190,80 +190,85 @@ export async function waitUntilUp(
     );
   }
   const { baseline } = target;
-  const startupChecks = target.hasSettings ? createStartupChecks(engine, baseline, signal) : undefined;
-  const findCrashLoop = target.hasSettings ? createCrashLoopFinder(target.kept ?? []) : findLongCrashLoop;
+  const startupChecks = target.managesTraffic ? createStartupChecks(engine, baseline, signal) : undefined;
+  const findCrashLoop = target.managesTraffic ? createCrashLoopFinder(target.kept ?? []) : findLongCrashLoop;
   let lastMessage = '';
   let lastWaiting: readonly PendingContainer[] = [];
   let failingSince: number | undefined;
-  try {
-    for (;;) {
-      signal.throwIfAborted();
-      // The outcome of a one-off container (`docker compose run`) is irrelevant to the release.
-      const all = await serviceContainers(engine, { project }, signal);
-      // An undo does not start the containers that the new release has created in advance.
-      const isAwaited = ({ id, service, state }: Container) =>
-        !except.includes(id) && (only?.includes(service) ?? true) && !(isUrgent && state === 'created');
-      const containers = all.filter(isAwaited);
-      if (!isUrgent) deadline.extend(containers);
-      const failedError = (container: Container) =>
-        containerFailedError(engine, container, { isAsked: sitesOf(container, sites).length > 0, signal });
-      const exited = containers.find((each) => hasFailed(each, sites));
-      if (exited) throw await failedError(exited);
-      const steadyOf = (container: Container) =>
-        isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
-      const options = {
-        sites,
-        network,
-        steadyOf,
-        silent: unresponsive,
-        startupChecks,
-        baseline,
-        onOtherProtocol: target.onOtherProtocol,
-        signal: probeSignal,
-      };
-      const check = async (container: Container) => {
-        const checkedAt = performance.now();
-        const pending = await checkReadiness(container, options);
-        // A server may accept the probe's connection long before it responds.
-        const wasSlow = performance.now() - checkedAt >= NOTABLE_DELAY_MS;
-        if (pending || wasSlow) target.onPending?.(pending ?? pendingFor(container, 'slow-start'));
-        return pending;
-      };
-      const results = await Promise.all(containers.map(check));
-      const waiting = results.flatMap((pending) => pending ?? []);
-      const looping = findCrashLoop(
-        containers,
-        waiting.map(({ container }) => container),
-      );
-      if (looping) throw await failedError(looping);
-      if ((containers.length > 0 || only?.length === 0) && waiting.length === 0) {
-        const replaced = new Set(containers.map(({ service }) => service));
-        return [...containers, ...all.filter((each) => !isAwaited(each) && !replaced.has(each.service))];
-      }
-      signal.throwIfAborted();
-      if (expired.aborted) {
-        // The expiry aborts all probes, including those of containers that have responded until now.
-        const late = lastWaiting.filter((last) => waiting.some((each) => each.container === last.container));
-        const after = timedOut.aborted ? deadline.totalMs() : performance.now() - waitStartedAt;
-        const details = { after, isEarly: !timedOut.aborted, containers };
-        throw await timeoutError(engine, late.length > 0 ? late : waiting, { ...details, signal });
-      }
-      // Status 503 announces that the app is starting. Other errors are final once nothing else is.
-      const isFailing = waiting.length > 0 && waiting.every(({ status }) => status && status !== 503);
-      failingSince = isFailing ? (failingSince ?? performance.now()) : undefined;
-      const errorWaitMs = SERVER_ERROR_WAIT_MS + (target.startup ?? 0);
-      if (failingSince !== undefined && performance.now() - failingSince >= errorWaitMs) {
-        const after = performance.now() - waitStartedAt;
-        throw await timeoutError(engine, waiting, { after, isEarly: true, containers, signal });
-      }
-      lastWaiting = waiting;
-      const names = namesOf(waiting);
-      const hasHoldEnded = target.holdEnds !== undefined && performance.now() >= target.holdEnds;
-      const message = `waiting for ${names}${hasHoldEnded ? HOLD_EXPIRED_SUFFIX : ''}`;
-      if (message !== lastMessage) report(message);
-      lastMessage = message;
-      await sleepOrThrow(pollIntervalAfter(performance.now() - waitStartedAt), signal);
+  async function findReady(): Promise<Container[] | undefined> {
+    signal.throwIfAborted();
+    // The outcome of a one-off container (`docker compose run`) is irrelevant to the release.
+    const all = await serviceContainers(engine, { project }, signal);
+    // An undo does not start the containers that the new release has created in advance.
+    const isAwaited = ({ id, service, state }: Container) =>
+      !except.includes(id) && (only?.includes(service) ?? true) && !(isUrgent && state === 'created');
+    const containers = all.filter(isAwaited);
+    if (!isUrgent) deadline.extend(containers);
+    const failedError = (container: Container) =>
+      containerFailedError(engine, container, { isAsked: sitesOf(container, sites).length > 0, signal });
+    const exited = containers.find((each) => hasFailed(each, sites));
+    if (exited) throw await failedError(exited);
+    const steadyOf = (container: Container) =>
+      isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
+    const options = {
+      sites,
+      network,
+      steadyOf,
+      silent: unresponsive,
+      startupChecks,
+      baseline,
+      onOtherProtocol: target.onOtherProtocol,
+      signal: probeSignal,
+    };
+    const check = async (container: Container) => {
+      const checkedAt = performance.now();
+      const pending = await checkReadiness(container, options);
+      // A server may accept the probe's connection long before it responds.
+      const wasSlow = performance.now() - checkedAt >= NOTABLE_DELAY_MS;
+      if (pending || wasSlow) target.onPending?.(pending ?? pendingFor(container, 'slow-start'));
+      return pending;
+    };
+    const results = await Promise.all(containers.map(check));
+    const waiting = results.flatMap((pending) => pending ?? []);
+    const looping = findCrashLoop(
+      containers,
+      waiting.map(({ container }) => container),
+    );
+    if (looping) throw await failedError(looping);
+    if ((containers.length > 0 || only?.length === 0) && waiting.length === 0) {
+      const replaced = new Set(containers.map(({ service }) => service));
+      return [...containers, ...all.filter((each) => !isAwaited(each) && !replaced.has(each.service))];
     }
+    signal.throwIfAborted();
+    if (expired.aborted) {
+      // The expiry aborts all probes, including those of containers that have responded until now.
+      const late = lastWaiting.filter((last) => waiting.some((each) => each.container === last.container));
+      const after = timedOut.aborted ? deadline.totalMs() : performance.now() - waitStartedAt;
+      const details = { after, isEarly: !timedOut.aborted, containers };
+      throw await timeoutError(engine, late.length > 0 ? late : waiting, { ...details, signal });
+    }
+    // Status 503 announces that the app is starting. Other errors are final once nothing else is.
+    const isFailing = waiting.length > 0 && waiting.every(({ status }) => status && status !== 503);
+    failingSince = isFailing ? (failingSince ?? performance.now()) : undefined;
+    const errorWaitMs = SERVER_ERROR_WAIT_MS + (target.startup ?? 0);
+    if (failingSince !== undefined && performance.now() - failingSince >= errorWaitMs) {
+      const after = performance.now() - waitStartedAt;
+      throw await timeoutError(engine, waiting, { after, isEarly: true, containers, signal });
+    }
+    lastWaiting = waiting;
+    const names = namesOf(waiting);
+    const hasHoldEnded = target.holdEnds !== undefined && performance.now() >= target.holdEnds;
+    const message = `waiting for ${names}${hasHoldEnded ? HOLD_EXPIRED_SUFFIX : ''}`;
+    if (message !== lastMessage) report(message);
+    lastMessage = message;
+    return undefined;
+  }
+  try {
+    return await pollWithoutTimeout(
+      findReady,
+      () => pollIntervalAfter(performance.now() - waitStartedAt),
+      signal,
+    );
   } finally {
     finished.abort();
   }
@@ -292,8 +297,8 @@ interface ReadinessTarget {
    */
   hangTimeoutMs?: number | undefined;
   holdEnds?: number | undefined;
-  /** The app has settings, so covey runs its health checks early and waits for its databases. */
-  hasSettings?: boolean | undefined;
+  /** covey runs the app's health checks early and waits for its databases. */
+  managesTraffic?: boolean | undefined;
   baseline?: Baseline | undefined;
   /** The app's usual startup time in milliseconds, during which it may return server errors. */
   startup?: number | undefined;

@@ -1,6 +1,6 @@
 import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
-import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { awaitedServicesOf, servicesWithStartActions } from '../../docker/compose/start-conditions.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
@@ -21,7 +21,7 @@ export async function startCreatedContainers(
   const model = await readPinnedModel(folder);
   const hasConditions = awaitedServicesOf(model).length > 0;
   // For an app without settings, only Docker runs health checks.
-  if (hasConditions && (await readReleaseSettings(folder)) === undefined) return false;
+  if (hasConditions && !(await readReleaseModel(folder)).managesTraffic) return false;
   if (servicesWithStartActions(model).length > 0) return false;
   const containers = await engine.containers({ project, signal });
   const areUntouched = containers.every(

@@ -1,9 +1,9 @@
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
-import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { type StartCondition, startConditionsOf } from '../../docker/compose/start-conditions.ts';
 import type { Container } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollWithoutTimeout } from '../../lib/retry.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
@@ -47,8 +47,8 @@ export async function startUnblockedContainers(
   const conditions = startConditionsOf(model);
   const start = createContainerStarter(deps, release, model, options);
   // For an app without settings, only Docker runs health checks.
-  const hasSettings = (await readReleaseSettings(release.folder)) !== undefined;
-  const checks = hasSettings ? createStartupChecks(engine, undefined, signal) : undefined;
+  const { managesTraffic } = await readReleaseModel(release.folder);
+  const checks = managesTraffic ? createStartupChecks(engine, undefined, signal) : undefined;
   const deadline = performance.now() + waitMs;
   const started = new Set<string>();
   const isPending = (container: Container) => !started.has(container.id) && isWaiting(container);
@@ -86,7 +86,8 @@ export async function startUnblockedContainers(
     for (const { id } of next) started.add(id);
   }
 
-  for (;;) {
+  let hasStarted = false;
+  async function startNext(): Promise<boolean | undefined> {
     const containers = await serviceContainers(engine, release, signal);
     const waiting = new Set(containers.filter(isPending).map(({ service }) => service));
     if (waiting.size === 0) return true;
@@ -95,10 +96,11 @@ export async function startUnblockedContainers(
     for (const service of waiting)
       if (await isUnblocked(service, containers))
         next.push(...containers.filter((each) => each.service === service));
-    if (next.length > 0) await startAll(next);
-    else if (performance.now() >= deadline) return false;
-    else await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    hasStarted = next.length > 0;
+    if (hasStarted) await startAll(next);
+    return hasStarted || performance.now() < deadline ? undefined : false;
   }
+  return await pollWithoutTimeout(startNext, () => (hasStarted ? 0 : POLL_INTERVAL_MS), signal);
 }
 
 const hasNotRunSince = (before: readonly Container[], { id, state, startedAt }: Container): boolean =>

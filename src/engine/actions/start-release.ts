@@ -1,6 +1,6 @@
 import type { Compose } from '../../docker/compose/compose.ts';
 import { isPinnedRelease, readPinnedModel } from '../../docker/compose/release-files.ts';
-import { readReleaseSettings } from '../../docker/compose/release-settings.ts';
+import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { awaitsHealthChecks } from '../../docker/compose/start-conditions.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -30,8 +30,8 @@ interface FetchedRelease {
   project: string;
   /** Containers and images are named in the style of Compose v1. */
   underscores?: boolean | undefined;
-  /** Starts like a release with settings, although the directory has none. For isolated copies. */
-  hasSettings?: boolean;
+  /** Overrides the release's model. For isolated copies, whose directory has no settings. */
+  managesTraffic?: boolean;
   /** The services to start. Absent means all. */
   services?: readonly string[] | undefined;
   /** Starts only these, and leaves the containers of the other services as they are. */
@@ -61,7 +61,7 @@ export async function startRelease(
   const mayCheckEarly =
     !options.noStart &&
     !services &&
-    (release.hasSettings ?? (await readReleaseSettings(folder)) !== undefined);
+    (release.managesTraffic ?? (await readReleaseModel(folder)).managesTraffic);
   const checksEarly = mayCheckEarly && awaitsHealthChecks(await readPinnedModel(folder));
   await withFailedContainerLogs(engine, { project, signal }, async () => {
     // `compose start` would also start the dependencies of a service.

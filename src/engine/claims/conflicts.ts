@@ -61,10 +61,11 @@ export function checkClaimConflicts(
   const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
   const sharingHint =
     'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
-  const routesHint = app.record.settings
+  const { adaptsProject } = appModelOf(app.record);
+  const routesHint = adaptsProject
     ? 'Choose another `--domain`, close the port with `--unpublish`, or remove the address from the other app.'
     : 'Change CADDYFILE or HAPROXY in one of the apps.';
-  const separate = (app.record.settings ? (app.record.outside?.storage ?? []) : [])
+  const separate = (adaptsProject ? (app.record.outside?.storage ?? []) : [])
     .filter(({ location }) => fresh.some(({ value }) => externalVolumeLocation(value) === location))
     .map(({ key }) => `--data ${key}`);
   const namesHint =

@@ -1,6 +1,6 @@
 import type { ClaimContext } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
-import { userSettingsOf } from '../../app/model.ts';
+import { appModelOf, userSettingsOf } from '../../app/model.ts';
 import { externalVolumeLocation, locationsOverlap, type OutsideStorage } from '../../app/outside-storage.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
@@ -152,7 +152,10 @@ function writesTo(
   const isInstance = isSameProject(claimant, other);
   if (claim.kind !== 'storage' && !isInstance) return false;
   if (locationsOf(other).some((each) => sharesMayOverlap(each, claim.location, servers))) return true;
-  return isListedBy(claim, other) || (hasUnlocatedVolume(other, claim) && (isInstance || !!other.settings));
+  return (
+    isListedBy(claim, other) ||
+    (hasUnlocatedVolume(other, claim) && (isInstance || appModelOf(other).inspectsData))
+  );
 }
 
 const isListedBy = ({ location }: StorageClaim, record: AppRecord): boolean =>

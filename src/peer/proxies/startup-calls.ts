@@ -1,12 +1,14 @@
 import { networkInterfaces } from 'node:os';
 import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
+import { appModelOf } from '../../app/model.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import { type Endpoint, hasConnectionFrom, translatedSourceOf } from '../../docker/connections.ts';
 import type { Container } from '../../docker/engine.ts';
 import { containerHostNames } from '../../engine/actions/drain.ts';
 import { acceptsConnections } from '../../engine/actions/readiness/probes.ts';
 import { readIfExists } from '../../lib/files.ts';
+import { pollFor } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { HeldRequest, StartupCallCheck } from '../../proxy/cutover/hold-server.ts';
 import { withNextSites } from '../../proxy/cutover/next-sites.ts';
@@ -39,12 +41,12 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
   const readSockets = sharedReader(`${tables}/tcp`);
   const readTranslations = sharedReader(`${tables}/nf_conntrack`);
 
-  function projectWithSettings(id: string): string | undefined {
+  function managedProject(id: string): string | undefined {
     const current = view();
     const name = [...(current?.holds?.keys() ?? [])].find((each) => holdId(each) === id);
     if (current === undefined || name === undefined) return undefined;
     const record = recordOf(current, name) ?? recordOf(withNextSites(current), name);
-    return record?.settings ? projectOf(name) : undefined;
+    return record && appModelOf(record).managesTraffic ? projectOf(name) : undefined;
   }
 
   /**
@@ -64,20 +66,20 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
       .flat()
       .some((each) => each?.address === endpoint.address && !each.internal);
     if (!isFromNode && !PRIVATE_ADDRESS.test(endpoint.address)) return undefined;
-    const deadline = performance.now() + CONTAINER_LIST_DELAY_MS;
     let origin: string | null | undefined;
-    while (!signal.aborted && origin !== null && performance.now() < deadline) {
+    /** Returns null if the request does not come from a container. */
+    const find = async (): Promise<Container | null | undefined> => {
       const since = heldSince(id) ?? Number.POSITIVE_INFINITY;
       const started = containers().filter((each) => each.project === project && +each.startedAt >= since);
       const at = (address: string) =>
         started.find(({ networks }) => Object.values(networks).includes(address));
       if (isFromNode ? started.length > 0 : at(endpoint.address))
         origin ??= await originOf(endpoint, isFromNode);
-      const caller = origin && at(origin);
-      if (caller) return caller;
-      await sleep(POLL_INTERVAL_MS, signal);
-    }
-    return undefined;
+      if (origin === null) return null;
+      return origin ? at(origin) : undefined;
+    };
+    const options = { intervalMs: POLL_INTERVAL_MS, timeoutMs: CONTAINER_LIST_DELAY_MS };
+    return (await pollFor(find, options, signal)) ?? undefined;
   }
 
   /** The caller may try only once, so its request waits for a sibling that does not listen yet. */
@@ -87,16 +89,17 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
       container.project === caller.project &&
       containerHostNames(container, CLUSTER_NETWORK).some((host) => host.toLowerCase() === name);
     if (name === undefined || isUpstream(caller)) return;
-    while (!signal.aborted) {
+    async function connect(): Promise<true | undefined> {
       const { networks = {} } = containers().find(isUpstream) ?? {};
       const host = networks[proxyNetworkOf(networks, CLUSTER_NETWORK)];
-      if (host && (await acceptsConnections({ host, port: Number(port) }, signal))) return;
-      await sleep(POLL_INTERVAL_MS, signal);
+      if (!host) return undefined;
+      return (await acceptsConnections({ host, port: Number(port) }, signal)) || undefined;
     }
+    await pollFor(connect, { intervalMs: POLL_INTERVAL_MS }, signal);
   }
 
   return async (request, signal) => {
-    const project = projectWithSettings(request.id);
+    const project = managedProject(request.id);
     const caller = project === undefined ? undefined : await findCaller(request, project, signal);
     if (caller) await awaitUpstream(request.upstream, caller, signal);
     return caller !== undefined && !signal.aborted;

@@ -2,7 +2,7 @@ import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import type { Upstream } from '../../../app/definition/sites.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import type { Problem } from '../../../lib/problem.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ActionOptions } from '../action.ts';
 import { serviceContainers } from '../service-containers.ts';
@@ -30,7 +30,7 @@ interface FailoverTarget {
   project: string;
   sites: readonly Upstream[];
   only?: readonly string[] | undefined;
-  hasSettings: boolean;
+  managesTraffic: boolean;
 }
 
 /**
@@ -42,7 +42,7 @@ export async function waitForFailoverStartup(
   target: FailoverTarget,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<{ containers: Container[]; warnings: Problem[] }> {
-  const { folder, sites, hasSettings } = target;
+  const { folder, sites, managesTraffic } = target;
   let containers = await serviceContainers(engine, target, signal);
   const startTimes = containers
     .filter(({ state, workingDir }) => state !== 'created' && workingDir === folder)
@@ -54,7 +54,7 @@ export async function waitForFailoverStartup(
     network: CLUSTER_NETWORK,
     steadyOf: () => STEADY_MS,
     silent: new Set<string>(),
-    startupChecks: hasSettings ? createStartupChecks(engine, undefined, signal) : undefined,
+    startupChecks: managesTraffic ? createStartupChecks(engine, undefined, signal) : undefined,
     baseline: undefined,
     signal: AbortSignal.any([signal, expired]),
   };
@@ -67,21 +67,25 @@ export async function waitForFailoverStartup(
   let unready = containers;
   let lastMessage = '';
   const startedAt = performance.now();
-  for (;;) {
+  let isListed = true;
+  async function isSettled(): Promise<boolean> {
+    if (!isListed) containers = await serviceContainers(engine, target, signal);
+    isListed = false;
     const results = await Promise.all(containers.map((each) => checkReadiness(each, options)));
     signal.throwIfAborted();
     // The expiry aborts all probes, including those of containers that have responded until now.
-    if (expired.aborted) break;
+    if (expired.aborted) return true;
     unready = containers.filter((_, index) => results[index] !== undefined);
     const starting = unready.filter(isStarting).map(({ name }) => name);
-    if (starting.length === 0) break;
+    if (starting.length === 0) return true;
     const message = `waiting for ${starting.join(', ')}`;
     if (message !== lastMessage) report(message);
     lastMessage = message;
-    const { first, longest, shareOfWait } = POLL_INTERVAL_MS;
-    await sleepOrThrow(Math.min(longest, first + (performance.now() - startedAt) * shareOfWait), signal);
-    containers = await serviceContainers(engine, target, signal);
+    return false;
   }
+  const { first, longest, shareOfWait } = POLL_INTERVAL_MS;
+  const intervalMs = () => Math.min(longest, first + (performance.now() - startedAt) * shareOfWait);
+  await pollUntil(isSettled, { intervalMs }, signal);
   const byService = new Map(unready.map((container) => [container.service, container]));
   return { containers, warnings: [...byService.values()].map(notReadyWarning) };
 }

@@ -1,6 +1,7 @@
 import { customNames, protectedVolumes } from '../../../app/claims.ts';
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { nameInAddress } from '../../../app/identity.ts';
+import { appModelOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
 import { isUnderSameName } from '../../../app/rename.ts';
@@ -133,11 +134,12 @@ export async function inspectRelease(
  */
 export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDeploy> {
   const { operation, spec, old, settings, live } = deploy;
+  const { inspectsData } = appModelOf({ settings });
   const query = {
     ...surveyQueryOf(deploy),
-    // With settings, the plan warns if a new volume has snapshots of an earlier one.
-    replicas: settings !== undefined,
-    mounted: old !== undefined && settings !== undefined,
+    // The plan warns if a new volume has snapshots of an earlier one.
+    replicas: inspectsData,
+    mounted: old !== undefined && inspectsData,
     answers: Boolean(old?.balanced),
   };
   const oldSurvey = old && old.master !== spec.master ? await surveyNode(old.master, query) : undefined;

@@ -133,17 +133,17 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     try {
       const onLine = (line: string) => report('start', redact(line));
       // The copy starts like the app, so that its time predicts the app's.
-      const hasSettings = appModelOf(contents.record).managesTraffic;
+      const { managesTraffic } = appModelOf(contents.record);
       await startRelease(
         deps,
-        { folder: releaseDir, project: COPY_PROJECT, hasSettings },
+        { folder: releaseDir, project: COPY_PROJECT, managesTraffic },
         { signal, onLine },
       );
       report('ask', '');
       const sites = copyUpstreamsOf(contents);
       const containers = await waitUntilUp(
         { engine, health },
-        { project: COPY_PROJECT, sites, hasSettings },
+        { project: COPY_PROJECT, sites, managesTraffic },
         { signal, report: (detail) => report('ask', detail) },
         COPY_PROJECT,
       );

@@ -1,6 +1,7 @@
 import { readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, normalize } from 'node:path';
 import { projectOf } from '../../../app/identity.ts';
+import { appModelOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
 import { referencedHostPaths } from '../../../app/tenant/policy.ts';
@@ -61,7 +62,7 @@ export async function prepareCopy(
       hint: hints.release,
     });
   const variables = await readCopyVariables(source, contents);
-  const revealed = record.settings ? revealValues(pinned, variables) : undefined;
+  const revealed = appModelOf(record).adaptsProject ? revealValues(pinned, variables) : undefined;
   const model = revealed?.model ?? pinned;
   const volumePath = (volume: string) => join(workDir, 'volumes', volume);
   const volumes = (await ifExists(readdir(join(workDir, 'volumes')))) ?? [];

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { projectOf } from '../../../app/identity.ts';
+import { appModelOf } from '../../../app/model.ts';
 import { deployDirectory, type NamedRecord } from '../../../app/record.ts';
 import { exposedSitesProblem, siteLabelsOfRelease } from '../../../app/settings/routes/labels/exposed.ts';
 import type { SiteLabel } from '../../../app/settings/summary.ts';
@@ -51,7 +52,8 @@ export function createExposedSitesCheck(deps: ExposedSitesDeps): Check {
     hint: 'Run `docker logs covey-peer` to find the cause.',
     async run() {
       const apps = recordedAppsIn(deps.view() ?? { apps: [] }).filter(
-        ({ record }) => record.master === deps.node && record.settings && record.domains.length > 0,
+        ({ record }) =>
+          record.master === deps.node && appModelOf(record).adaptsProject && record.domains.length > 0,
       );
       const directories = new Set(apps.map(directoryOf));
       for (const directory of cache.keys()) if (!directories.has(directory)) cache.delete(directory);

@@ -119,7 +119,7 @@ it('checks very long strings without excessive regex backtracking', () => {
   expect(performance.now() - startedAt).toBeLessThan(2_000);
 });
 
-const checkWithSettings = (config: object) => checkTenantPolicy(config, { ...scope, hasSettings: true }, []);
+const checkWithSettings = (config: object) => checkTenantPolicy(config, { ...scope, isAdapted: true }, []);
 
 it.each([{ environment: 'TOKEN' }, { external: true }])(
   'allows the build secret %j only in an app with settings',
