@@ -3,7 +3,7 @@ import type { PastOperation__Output as PastOperation } from '../generated/covey/
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { sleep } from '../lib/sleep.ts';
+import { pollFor } from '../lib/retry.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import { withFullAppName } from './call-and-print.ts';
 import { discardsWrites, withWritesConsent } from './discard-writes.ts';
@@ -164,23 +164,23 @@ async function waitForResult(
 ): Promise<PastOperation | undefined> {
   const signal = AbortSignal.timeout(UNDO_TIMEOUT_MS);
   let isNoticePrinted = json;
-  while (!signal.aborted) {
+  async function find(): Promise<PastOperation | null | undefined> {
     try {
       const { operations } = await connection.call(clusterMethods.History, { app, limit: 20 }, { signal });
       const found = operations.find((operation) => operation.id === id);
       if (found) return found;
     } catch (thrown) {
       // A new app has no history until its first operation has finished.
-      if (asCoveyError(thrown).code !== 'not-found') return undefined;
+      if (asCoveyError(thrown).code !== 'not-found') return null;
     }
     if (!isNoticePrinted)
       process.stderr.write(
         'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.\n',
       );
     isNoticePrinted = true;
-    await sleep(POLL_INTERVAL_MS, signal);
+    return undefined;
   }
-  return undefined;
+  return (await pollFor(find, { intervalMs: POLL_INTERVAL_MS }, signal)) ?? undefined;
 }
 
 function interruptedError(finished: PastOperation, { purpose, newMaster }: Plan): CoveyError {

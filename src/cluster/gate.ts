@@ -23,10 +23,9 @@ import {
   maintenanceStateOf,
 } from '../app/maintenance.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
-import { asCoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep } from '../lib/sleep.ts';
+import { retry } from '../lib/retry.ts';
 import { createWatched } from '../lib/watched.ts';
 import { type RecordConflict, readApp, type ViewSources } from './view.ts';
 
@@ -161,17 +160,13 @@ export function createRecordGate(
 
   /** Retries the write until it succeeds or the signal aborts. Never rejects. */
   async function retryUntilWritten(write: () => Promise<void>): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        return await write();
-      } catch (thrown) {
-        if (signal.aborted) return;
-        logger.warn(
-          `Cannot write the cached state back to Consul, will retry: ${asCoveyError(thrown).message}`,
-        );
-        await sleep(retryDelayMs, signal);
-      }
-    }
+    if (signal.aborted) return;
+    const shouldRetry = ({ message }: Error): boolean => {
+      logger.warn(`Cannot write the cached state back to Consul, will retry: ${message}`);
+      return true;
+    };
+    // It only rejects when the peer shuts down.
+    await retry(write, { intervalMs: retryDelayMs, shouldRetry }, signal).catch(() => undefined);
   }
   void (async () => {
     for await (const all of pendingWrites.changes(signal))

@@ -1,5 +1,4 @@
-import { asCoveyError } from '../lib/errors.ts';
-import { sleep } from '../lib/sleep.ts';
+import { retry } from '../lib/retry.ts';
 
 const RETRY_MS = 250;
 
@@ -14,14 +13,9 @@ export async function retryDuringElection<T>(
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   let remainingMs = timeoutMs;
-  for (;;) {
-    try {
-      return await attempt(remainingMs);
-    } catch (thrown) {
-      remainingMs = Math.floor(deadline - performance.now()) - RETRY_MS;
-      if (remainingMs < RETRY_MS || !asCoveyError(thrown).message.includes('node is not the leader'))
-        throw thrown;
-    }
-    await sleep(RETRY_MS);
-  }
+  const shouldRetry = ({ message }: Error): boolean => {
+    remainingMs = Math.floor(deadline - performance.now()) - RETRY_MS;
+    return remainingMs >= RETRY_MS && message.includes('node is not the leader');
+  };
+  return await retry(() => attempt(remainingMs), { intervalMs: RETRY_MS, shouldRetry });
 }

@@ -1,6 +1,6 @@
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { sleep } from '../lib/sleep.ts';
+import { retry } from '../lib/retry.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { ConsulClient } from './client.ts';
 import { createKv, type Kv, type KvEntry, type KvOp, sameKvEntries } from './kv.ts';
@@ -283,15 +283,9 @@ function monitorLock(kv: Kv, key: string, fence: number, session: ConsulSession,
  * `signal`.
  */
 async function readFromLeader(kv: Kv, key: string, signal: AbortSignal): Promise<KvEntry | undefined> {
-  while (!signal.aborted) {
-    const response = await kv.get(key, { signal, consistent: true }).then(
-      (entry) => ({ entry }),
-      () => undefined,
-    );
-    if (response) return response.entry;
-    await sleep(RETRY_MS, signal);
-  }
-  return undefined;
+  const read = () => kv.get(key, { signal, consistent: true });
+  // It only rejects after the signal has aborted, which the caller checks.
+  return await retry(read, { intervalMs: RETRY_MS }, signal).catch(() => undefined);
 }
 
 const nameOf = (key: string) => key.replace(/^lock\/(app\/)?/, '');

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { whileAwakeClock } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { retry } from '../lib/retry.ts';
@@ -110,16 +111,10 @@ export async function openConsulSession(
 
 /** Retries until it succeeds or the session has expired. It does not keep the process alive. */
 async function retryDestroy(destroy: () => Promise<unknown>): Promise<void> {
-  const deadline = performance.now() + 2 * TTL_S * 1000;
-  while (performance.now() < deadline) {
-    await sleep(RETRY_MS, undefined, { ref: false });
-    const isDestroyed = await destroy().then(
-      () => true,
-      // A retry or the TTL will end the session. The caller of `close` already got the first error.
-      () => false,
-    );
-    if (isDestroyed) return;
-  }
+  await sleep(RETRY_MS, undefined, { ref: false });
+  const options = { intervalMs: RETRY_MS, timeoutMs: 2 * TTL_S * 1000, clock: whileAwakeClock };
+  // The TTL will end the session. The caller of `close` already got the first error.
+  await retry(destroy, options).catch(() => undefined);
 }
 
 /** Creates the session. Retries if the node has just joined and is not yet in Consul's catalog. */

@@ -3,7 +3,8 @@ import { finished } from 'node:stream/promises';
 import type Docker from 'dockerode';
 import { abortError } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { sleep, sleepOrThrow } from '../lib/sleep.ts';
+import { pollWithoutTimeout } from '../lib/retry.ts';
+import { sleep } from '../lib/sleep.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import {
   abortableUntilStarted,
@@ -146,8 +147,8 @@ export async function createExecSession(
       if (!tty) stream.end();
     },
     resize,
-    exitCode: async () => {
-      for (;;) {
+    exitCode: () => {
+      async function inspect(): Promise<number | undefined> {
         const { ExitCode, Running } = await attached.inspect();
         if (!Running && ExitCode !== null) return ExitCode;
         if (state === 'broken') {
@@ -159,9 +160,10 @@ export async function createExecSession(
             },
           );
         }
-        // Docker sends no notification of the exit, so poll for it.
-        await sleepOrThrow(EXIT_POLL_INTERVAL_MS, signal);
+        return undefined;
       }
+      // Docker sends no notification of the exit.
+      return pollWithoutTimeout(inspect, EXIT_POLL_INTERVAL_MS, signal);
     },
     close: () => {
       if (state === 'open') void hangUp(stream, tty);

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { formatDuration } from '../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { pollUntil } from '../lib/retry.ts';
+import { pollFor, pollUntil } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../lib/state-file.ts';
 import {
@@ -121,15 +121,15 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
 
   /** Returns why the cgroups are not frozen, or null if they are. */
   async function freeze(targets: readonly FreezerCgroup[], limit: AbortSignal): Promise<string | null> {
-    while (!limit.aborted) {
+    async function request(): Promise<string | null | undefined> {
       // All requests must have finished before a thaw, also if one of them fails.
       const outcomes = await Promise.allSettled(targets.map(requestFreeze));
       const failure = outcomes.find((outcome) => outcome.status === 'rejected');
       if (failure) return asCoveyError(failure.reason).message;
-      if (outcomes.every((outcome) => outcome.status === 'fulfilled' && outcome.value)) return null;
-      await sleep(FREEZE_POLL_MS, limit);
+      return outcomes.every((outcome) => outcome.status === 'fulfilled' && outcome.value) ? null : undefined;
     }
-    return `The processes did not stop within ${formatDuration(limitMs)}.`;
+    const result = limit.aborted ? undefined : await pollFor(request, { intervalMs: FREEZE_POLL_MS }, limit);
+    return result === undefined ? `The processes did not stop within ${formatDuration(limitMs)}.` : result;
   }
 
   /** Starts the work during a freeze, and returns it once the containers are thawed. */

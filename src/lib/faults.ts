@@ -2,7 +2,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CoveyError } from './errors.ts';
 import { hasCode, readIfExists } from './files.ts';
-import { sleepOrThrow } from './sleep.ts';
+import { pollUntil } from './retry.ts';
 
 /**
  * Fault injection for tests. Each step of a plan has two fault points on its coordinator:
@@ -43,7 +43,8 @@ export function faultsIn(stateDirectory: string): Faults {
       const fault = (await readIfExists(reached))?.trim();
       if (fault === 'kill') process.kill(process.pid, 'SIGKILL');
       if (fault === 'wait') {
-        while ((await readIfExists(reached)) !== undefined) await sleepOrThrow(POLL_MS, signal);
+        const isReleased = async () => (await readIfExists(reached)) === undefined;
+        await pollUntil(isReleased, { intervalMs: POLL_MS }, signal ?? new AbortController().signal);
         return;
       }
       throw new CoveyError('failed', `The fault point ${point} was reached.`);

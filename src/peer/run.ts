@@ -6,7 +6,7 @@ import { isLoopback } from '../handlers/metrics/server.ts';
 import { rejectExcludedNodes } from '../handlers/nodes/recovery/excluded-nodes.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep } from '../lib/sleep.ts';
+import { retry } from '../lib/retry.ts';
 import { version } from '../lib/version.ts';
 import { serveRpc } from '../rpc/server.ts';
 import { assembleFeatures } from './assemble.ts';
@@ -102,16 +102,13 @@ async function runTask(
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  while (!signal.aborted) {
-    try {
-      await task(signal);
-      return;
-    } catch (thrown) {
-      if (signal.aborted) return;
-      logger.warn(`Restarting the background task "${name}" after an error: ${asCoveyError(thrown).message}`);
-      await sleep(1_000, signal);
-    }
-  }
+  if (signal.aborted) return;
+  const shouldRetry = ({ message }: Error): boolean => {
+    logger.warn(`Restarting the background task "${name}" after an error: ${message}`);
+    return true;
+  };
+  // It only rejects when the peer shuts down.
+  await retry(() => task(signal), { intervalMs: 1_000, shouldRetry }, signal).catch(() => undefined);
 }
 
 /** Calls the closers in order. A failure is logged and does not stop the remaining ones. */

@@ -5,8 +5,7 @@ import { type BalanceState, type ClusterView, createViewBuilder, type ViewSource
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
-import { backoffDelay } from '../lib/retry.ts';
-import { sleep } from '../lib/sleep.ts';
+import { backoffDelay, pollFor } from '../lib/retry.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
 import { createBalanceStates } from './balance-states.ts';
@@ -104,10 +103,10 @@ export function createProxyRoutes(deps: {
   };
 
   async function apply(view: ClusterView, superseded: AbortSignal): Promise<void> {
-    for (let failures = 1; !superseded.aborted; failures++) {
-      if (await attempt(view, superseded)) return;
-      await sleep(backoffDelay(failures, RETRY_BACKOFF), superseded);
-    }
+    if (superseded.aborted) return;
+    let failures = 0;
+    const intervalMs = () => backoffDelay(++failures, RETRY_BACKOFF);
+    await pollFor(async () => (await attempt(view, superseded)) || undefined, { intervalMs }, superseded);
   }
 
   const applying = (async () => {

@@ -1,4 +1,5 @@
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
+import { poll } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import { applyUiProgress, type UiOperation } from './operations.ts';
@@ -22,18 +23,14 @@ export async function* streamLiveUpdates({ call, operations: { all } }: UiSessio
   const until = AbortSignal.any([signal, finished.signal]);
   const state = createWatched({ changes: 0, operations: all.get() });
   const watch = async () => {
-    while (!until.aborted) {
-      try {
-        for await (const _ of call('Watch', {}, until))
-          state.set({ ...state.get(), changes: state.get().changes + 1 });
-      } catch {} // The web UI's next call reports the cause.
-      await sleep(WATCH_RETRY_MS, until);
-    }
+    for await (const _ of call('Watch', {}, until))
+      state.set({ ...state.get(), changes: state.get().changes + 1 });
   };
   const follow = async () => {
     for await (const operations of all.changes(until)) state.set({ ...state.get(), operations });
   };
-  void watch();
+  // The web UI's next call reports the cause of an error.
+  void poll(watch, { intervalMs: WATCH_RETRY_MS, onError: () => undefined }, until);
   void follow();
   try {
     for await (const current of state.changes(until)) {

@@ -1,5 +1,5 @@
 import { CoveyError } from '../lib/errors.ts';
-import { sleep } from '../lib/sleep.ts';
+import { pollUntil } from '../lib/retry.ts';
 import type { ReplicationStates } from './replicas.ts';
 import { newestCompleteSet } from './sets.ts';
 import { snapshotsOfVolumes } from './snapshot-list.ts';
@@ -76,14 +76,7 @@ async function betweenTransfers(
   work: () => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
-  const deadline = performance.now() + transferWaitMs;
-  while ((await guard.purge(volume, work)) === null) {
-    signal.throwIfAborted();
-    if (performance.now() > deadline)
-      throw new CoveyError(
-        'locked',
-        `A transfer of volume ${volume} is running, and may need its snapshots.`,
-      );
-    await sleep(POLL_INTERVAL_MS, signal);
-  }
+  const hasRun = async () => (await guard.purge(volume, work)) !== null;
+  if (!(await pollUntil(hasRun, { intervalMs: POLL_INTERVAL_MS, timeoutMs: transferWaitMs }, signal)))
+    throw new CoveyError('locked', `A transfer of volume ${volume} is running, and may need its snapshots.`);
 }

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { GIB } from '../lib/bytes.ts';
-import { sleep } from '../lib/sleep.ts';
+import { pollFor } from '../lib/retry.ts';
 
 /** A copy of files leaves this much of the store free, because a full store would stop the other apps. */
 const RESERVE = { fraction: 0.05, maxBytes: GIB };
@@ -25,9 +25,11 @@ export function createFreeSpaceCheck(path: string, fullError: Error): () => Prom
 
 /** Repeats a check until the signal aborts. Rejects with the check's first error. */
 export async function repeatCheck(check: () => Promise<void>, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
+  let pauseMs = CHECK_INTERVAL_MS;
+  async function measure(): Promise<undefined> {
     const startedAt = performance.now();
     await check();
-    await sleep(Math.max(CHECK_INTERVAL_MS, PAUSE_FACTOR * (performance.now() - startedAt)), signal);
+    pauseMs = Math.max(CHECK_INTERVAL_MS, PAUSE_FACTOR * (performance.now() - startedAt));
   }
+  await pollFor(measure, { intervalMs: () => pauseMs }, signal);
 }

@@ -4,6 +4,7 @@ import { formatElapsed } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
+import { pollUntil } from '../lib/retry.ts';
 import { createWarning } from '../lib/warnings.ts';
 import { type ClusterCalls, isUnknownCall } from './calls.ts';
 
@@ -23,21 +24,25 @@ export async function* withdrawTraffic(
   clock: Clock = systemClock,
 ): AsyncGenerator<{ message: string } | { warning: Problem }> {
   const request = (): Promise<WithdrawTrafficReply> => call('WithdrawTraffic', { node }, signal);
-  let reply = await request().catch((thrown: unknown) => {
+  const first = await request().catch((thrown: unknown) => {
     // Neither DNS nor a floating IP can be configured while the cluster has an older peer.
     if (isUnknownCall(thrown)) return undefined;
     throw thrown;
   });
-  if (reply === undefined) return;
+  if (first === undefined) return;
+  let reply = first;
   if (reply.pending.length > 0) yield { message: `Directing clients away from ${node}.` };
-  const deadline = clock.now() + WITHDRAWAL_TIMEOUT_MS;
-  while (waits && reply.pending.length > 0) {
-    if (clock.now() >= deadline)
+  if (waits && reply.pending.length > 0) {
+    const isWithdrawn = async (): Promise<boolean> => {
+      reply = await request();
+      return reply.pending.length === 0;
+    };
+    await clock.sleep(POLL_MS, signal);
+    const options = { intervalMs: POLL_MS, timeoutMs: WITHDRAWAL_TIMEOUT_MS - POLL_MS, clock };
+    if (!(await pollUntil(isWithdrawn, options, signal)))
       throw new CoveyError('timeout', joinSentences([...reply.pending, 'No app was moved.']), {
         hint: `Fix the cause, or run \`covey node drain ${node} --no-dns-wait\`. To cancel the drain, run \`covey node uncordon ${node}\`.`,
       });
-    await clock.sleep(POLL_MS, signal);
-    reply = await request();
   }
   for (const message of reply.done) yield { message };
   for (const message of [...reply.warnings, ...reply.pending])

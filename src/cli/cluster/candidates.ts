@@ -3,7 +3,7 @@
 import { parseSize } from '../../lib/bytes.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
 import type { ClusterCa } from './cluster-ca.ts';
 import { inspectMachine, type MachineFacts } from './facts.ts';
@@ -51,15 +51,16 @@ export async function inspectCandidate(
   options: InspectionOptions,
   signal: AbortSignal,
 ): Promise<Candidate> {
-  const deadline = performance.now() + APT_TIMEOUT_MS;
   let inspectionStartedAt = nowSeconds();
   let facts = await inspectMachine(machine, signal);
-  if (facts.aptLock)
-    options.onWait?.(`Waiting for ${facts.aptLock}, which has locked apt on ${machine.target}.`);
-  while (facts.aptLock && options.onWait && performance.now() < deadline) {
-    await sleep(APT_POLL_MS, signal);
-    inspectionStartedAt = nowSeconds();
-    facts = await inspectMachine(machine, signal);
+  if (facts.aptLock && options.onWait) {
+    options.onWait(`Waiting for ${facts.aptLock}, which has locked apt on ${machine.target}.`);
+    const isUnlocked = async (): Promise<boolean> => {
+      inspectionStartedAt = nowSeconds();
+      facts = await inspectMachine(machine, signal);
+      return !facts.aptLock;
+    };
+    await pollUntil(isUnlocked, { intervalMs: APT_POLL_MS, timeoutMs: APT_TIMEOUT_MS }, signal);
   }
   const preflight = runPreflightChecks(facts, {
     ...options,

@@ -1,7 +1,7 @@
 import type { Container } from '../../docker/containers.ts';
 import type { ContainerUsage } from '../../docker/controls.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollUntil } from '../../lib/retry.ts';
 
 /** The time needed to stop the new release and get the previous one responding again. */
 const UNDO_DURATION_MS = 12_000;
@@ -50,7 +50,7 @@ export async function waitUntilHanging(
 ): Promise<void> {
   const startedAt = performance.now();
   let samples: Sample[] = [];
-  for (;;) {
+  async function isHanging(): Promise<boolean> {
     // The `health` step also queries Docker, and reports any error.
     const sample = await measure(engine, options, signal).catch(() => undefined);
     samples =
@@ -64,11 +64,12 @@ export async function waitUntilHanging(
       const isIdle =
         sample.cpu - baseline.cpu <= MAX_IDLE_CPU_SHARE * span &&
         sample.diskBytes - baseline.diskBytes <= (MAX_IDLE_BYTES_PER_SECOND * span) / 1000;
-      if (isIdle && options.isSilent() && sample.at - startedAt >= options.hangTimeoutMs) return;
+      if (isIdle && options.isSilent() && sample.at - startedAt >= options.hangTimeoutMs) return true;
       samples = samples.slice(samples.indexOf(baseline));
     }
-    await sleepOrThrow(poll, signal);
+    return false;
   }
+  await pollUntil(isHanging, { intervalMs: poll }, signal);
 }
 
 /** The total usage of a set of containers at the time `at`, in milliseconds. */

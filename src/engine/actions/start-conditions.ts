@@ -1,7 +1,7 @@
 import type { StartCondition } from '../../docker/compose/start-conditions.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { createStartupChecks, type StartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
 
@@ -34,7 +34,8 @@ export async function startWhenConditionsAreMet(
     .flatMap(([service, all]) => (only === undefined || only.includes(service) ? [] : all))
     .filter(({ condition }) => condition === 'service_completed_successfully');
   const deadline = performance.now() + timeoutMs;
-  for (;;) {
+  let hasStarted = false;
+  async function startNext(): Promise<boolean> {
     const containers = await serviceContainers(engine, { project, only }, signal);
     const isMet = async (condition: StartCondition): Promise<boolean> => {
       const awaited = containers.filter(({ service }) => service === condition.service);
@@ -57,16 +58,17 @@ export async function startWhenConditionsAreMet(
     const isLast = starting.length === waiting.length;
     // The states in `containers` are from before this start.
     const mayBeDone = isLast && !tasks.some(({ service }) => services.has(service));
-    if (mayBeDone && (await Promise.all(tasks.map(isMet))).every(Boolean)) return;
-    if (starting.length > 0) continue;
-    if (performance.now() > deadline) {
+    if (mayBeDone && (await Promise.all(tasks.map(isMet))).every(Boolean)) return true;
+    hasStarted = starting.length > 0;
+    if (!hasStarted && performance.now() > deadline) {
       const names = [...new Set(waiting.map(({ service }) => service))].join(', ') || 'the running services';
       throw new CoveyError('failed', `The conditions in \`depends_on\` of ${names} were not met in time.`, {
         hint: 'Check the logs of the services that they name. A one-shot task must exit.',
       });
     }
-    await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    return false;
   }
+  await pollUntil(startNext, { intervalMs: () => (hasStarted ? 0 : POLL_INTERVAL_MS) }, signal);
 }
 
 async function meetsCondition(

@@ -10,9 +10,10 @@ import { APP_PREFIX, LAST_KNOWN_PREFIX, OPERATIONS_PREFIX } from '../../app/keys
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { updateKey } from '../../consul/update-key.ts';
+import { whileAwakeClock } from '../../lib/clock.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { retry } from '../../lib/retry.ts';
 import { type Journal, lockLostError, newJournalEntry, openJournal } from '../journal.ts';
 import type { Plan } from '../plan.ts';
 import type { OperationRequest } from './request.ts';
@@ -129,7 +130,7 @@ export function openOperationLog(
 }
 
 /** A restored Consul has no leader for some seconds, so rewriting the journal is retried. */
-const RESCUE = { timeoutMs: 30_000, retryDelayMs: 500 };
+const RESCUE = { timeoutMs: 30_000, intervalMs: 500, clock: whileAwakeClock };
 
 /** Rewrites the journal if Consul has lost it (`Journal.rewriteIfLost`). Only logs a failure. */
 async function rescueJournal(
@@ -137,21 +138,13 @@ async function rescueJournal(
   lock: Pick<Lock, 'key' | 'fence'>,
   logger: Logger,
 ): Promise<void> {
-  const deadline = performance.now() + RESCUE.timeoutMs;
-  for (;;) {
-    try {
-      if (await journal.rewriteIfLost(lock))
-        logger.warn('Wrote the journal of an unfinished operation again, because Consul had lost it');
-      return;
-    } catch (thrown) {
-      if (performance.now() > deadline) {
-        logger.error(
-          `Cannot check that Consul still has the journal, so this operation may stay unfinished until the next one: ${asCoveyError(thrown).message}`,
-        );
-        return;
-      }
-      await sleep(RESCUE.retryDelayMs, undefined, { ref: false });
-    }
+  try {
+    if (await retry(() => journal.rewriteIfLost(lock), RESCUE))
+      logger.warn('Wrote the journal of an unfinished operation again, because Consul had lost it');
+  } catch (thrown) {
+    logger.error(
+      `Cannot check that Consul still has the journal, so this operation may stay unfinished until the next one: ${asCoveyError(thrown).message}`,
+    );
   }
 }
 

@@ -13,7 +13,6 @@ import { CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
-import { sleep } from '../../lib/sleep.ts';
 
 // Elects one node for a role. As with the failover lease, the holder measures from before it sent
 // a renewal, and the other nodes from when they saw it, so no two clocks are compared.
@@ -114,10 +113,8 @@ export async function competeForRole(
     const onError = ({ message }: Error): void =>
       logger.debug({ role: role.name }, `Cannot renew the lease: ${message}`);
     const options = { intervalMs: LEASE_RENEW_INTERVAL_MS, retryMs: LEASE_RENEW_RETRY_MS, onError };
-    const endOnExpiry = async (): Promise<void> => {
-      while (!term.aborted && remainingMs() > 0) await sleep(LEASE_CHECK_INTERVAL_MS, term);
-      end();
-    };
+    const endOnExpiry = () =>
+      poll(() => remainingMs() > 0 || end(), { intervalMs: LEASE_CHECK_INTERVAL_MS }, term);
     const upkeep = Promise.all([
       poll(async () => (await renewOrConfirm(term)) || end(), options, term),
       endOnExpiry(),

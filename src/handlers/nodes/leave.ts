@@ -2,8 +2,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { pollUntil } from '../../lib/retry.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { pollFor, pollUntil } from '../../lib/retry.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from '../volumes/index.ts';
 import {
@@ -149,18 +148,18 @@ async function forgetEverywhere(
   /** Returns undefined once `at` no longer lists the node, or on timeout the reason why it may. */
   async function forgetOn(at: string): Promise<string | undefined> {
     let reason = 'The peer did not respond.';
-    while (!timeoutSignal.aborted) {
+    async function forget(): Promise<true | undefined> {
       try {
-        if (!(await peer(at).Forget({ node }, { signal: timeoutSignal })).listed) return undefined;
+        if (!(await peer(at).Forget({ node }, { signal: timeoutSignal })).listed) return true;
         wasListed = true;
         reason = 'Consul still lists the node.';
       } catch (thrown) {
         // A call that the timeout has aborted does not replace the previous reason.
         if (!timeoutSignal.aborted) reason = asCoveyError(thrown).message;
       }
-      await sleep(FORGET_RETRY_DELAY_MS, timeoutSignal);
+      return undefined;
     }
-    return reason;
+    return (await pollFor(forget, { intervalMs: FORGET_RETRY_DELAY_MS }, timeoutSignal)) ? undefined : reason;
   }
 
   const live = liveMemberNames(await members());

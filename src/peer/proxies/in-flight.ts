@@ -2,6 +2,7 @@ import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { Container } from '../../docker/engine.ts';
 import { containerHostNames, countInFlightRequests } from '../../engine/actions/drain.ts';
+import { pollFor } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { CaddyRequests } from '../../proxy/caddy/caddy.ts';
 import type { HeldRequestLimits } from '../../proxy/cutover/diversions.ts';
@@ -35,14 +36,15 @@ export function createInFlightCounter({
       .flatMap((each) => containerHostNames(each, CLUSTER_NETWORK));
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
     let count: number | undefined;
-    while (!deadline.aborted) {
-      await sleep(POLL_INTERVAL_MS, deadline);
+    async function checkCount(): Promise<true | undefined> {
       count = await requests(deadline).then(
         (all) => countInFlightRequests(hosts, all),
         () => (deadline.aborted ? count : undefined), // Without a count from Caddy, the timeout ends the wait.
       );
-      if (count !== undefined && count <= limit) break;
+      return (count !== undefined && count <= limit) || undefined;
     }
+    await sleep(POLL_INTERVAL_MS, deadline);
+    await pollFor(checkCount, { intervalMs: POLL_INTERVAL_MS }, deadline);
     return count;
   };
 }

@@ -4,7 +4,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { sleepOrThrow } from '../../lib/sleep.ts';
+import { pollFor } from '../../lib/retry.ts';
 
 /**
  * The number that identifies the sockets of one configuration. Each configuration gets new sockets,
@@ -97,7 +97,9 @@ export function createCaddySockets({
       }
     },
     waitUntilOpen: async (addresses, signal) => {
-      while (!(await areOpen(addresses))) await waitForNextPoll(signal);
+      const check = async () => (await areOpen(addresses)) || undefined;
+      if (!(await pollFor(check, { intervalMs: POLL_INTERVAL_MS }, signal)))
+        throw caddyNotListening(signal.reason);
     },
   };
 }
@@ -115,14 +117,6 @@ function replaceSymlink(target: string, path: string): void {
       `Cannot update the link ${path}, which connects HAProxy to Caddy: ${String(cause)}.`,
       { cause },
     );
-  }
-}
-
-async function waitForNextPoll(signal: AbortSignal): Promise<void> {
-  try {
-    await sleepOrThrow(POLL_INTERVAL_MS, signal);
-  } catch (cause) {
-    throw caddyNotListening(cause);
   }
 }
 

@@ -1,4 +1,4 @@
-import { sleep } from '../../lib/sleep.ts';
+import { pollFor } from '../../lib/retry.ts';
 import { isUnderWildcard, isWildcardHost } from '../../render/wildcards.ts';
 import { createCaddyDirectories } from './directories.ts';
 import {
@@ -22,7 +22,7 @@ const LOCAL = 'local';
 const CA_PATH = ['pki', 'authorities', LOCAL] as const;
 
 /** How to retry reading a certificate while Caddy is replacing its files one by one. */
-const READ_RETRY = { intervalMs: 50, attempts: 4 };
+const READ_RETRY = { intervalMs: 50, maxChecks: 4 };
 
 /**
  * The on-disk storage of the node's Caddy: the certificates and keys of sites and of the internal
@@ -101,12 +101,12 @@ export function openCaddyStorage(path: string): CaddyStorage {
 
   /** Retries until the key matches the certificate, because Caddy replaces the files one by one. */
   async function readConsistent(issuer: string, host: string): Promise<SiteCertificate | undefined> {
-    for (let attempt = 1; ; attempt++) {
+    const attempt = async (): Promise<SiteCertificate | null | undefined> => {
       const found = await read(issuer, host);
-      if (found === undefined || parseLeafCertificate(found) !== undefined) return found;
-      if (attempt === READ_RETRY.attempts) return undefined;
-      await sleep(READ_RETRY.intervalMs);
-    }
+      if (found === undefined) return null;
+      return parseLeafCertificate(found) === undefined ? undefined : found;
+    };
+    return (await pollFor(attempt, READ_RETRY)) ?? undefined;
   }
 
   /**

@@ -4,8 +4,7 @@ import { basename, join } from 'node:path';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { hasCode, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { retry } from '../../lib/retry.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { pollUntil, retry } from '../../lib/retry.ts';
 import { retainedServerState } from '../../render/haproxy/state.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
@@ -105,15 +104,11 @@ export function createHaproxy(options: {
     // print nothing.
     const response = await requestReload(signal);
     if (response.startsWith('Success=0')) throw new CoveyError('invalid', alerts(response, paths.config));
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(RELOAD_TIMEOUT_MS)]);
-    while ((await readLiveHaproxyDigest(runtime, signal)) !== desiredDigest) {
-      if (deadline.aborted) {
-        throw new CoveyError('unavailable', 'HAProxy did not load the new configuration in time.', {
-          hint: 'Run `docker logs covey-haproxy` on the node to find the cause.',
-        });
-      }
-      await sleep(20);
-    }
+    const isLoaded = async () => (await readLiveHaproxyDigest(runtime, signal)) === desiredDigest;
+    if (!(await pollUntil(isLoaded, { intervalMs: 20, timeoutMs: RELOAD_TIMEOUT_MS }, signal)))
+      throw new CoveyError('unavailable', 'HAProxy did not load the new configuration in time.', {
+        hint: 'Run `docker logs covey-haproxy` on the node to find the cause.',
+      });
   };
 
   return {

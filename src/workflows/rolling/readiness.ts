@@ -1,4 +1,5 @@
 // The conditions under which a cluster can spare a node.
+
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { DoctorReply__Output as DoctorReply } from '../../generated/covey/v1/DoctorReply.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
@@ -7,6 +8,7 @@ import { type Clock, systemClock } from '../../lib/clock.ts';
 import { formatElapsed } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
+import { pollFor } from '../../lib/retry.ts';
 import type { ClusterCalls } from '../calls.ts';
 
 /** Other problems, such as a late backup or a failed cron job, must not delay security updates. */
@@ -84,12 +86,12 @@ export async function waitUntilClear(
 ): Promise<void> {
   const startedAt = clock.now();
   let nextReportMs = QUIET_MS;
-  for (;;) {
+  async function check(): Promise<true | undefined> {
     const obstacles = (await findObstacles().catch((thrown: unknown) => [asCoveyError(thrown).message])).map(
       (obstacle) => singleLine(obstacle),
     );
     signal.throwIfAborted();
-    if (obstacles.length === 0) return;
+    if (obstacles.length === 0) return true;
     const elapsedMs = clock.now() - startedAt;
     if (elapsedMs >= timeoutMs)
       throw new CoveyError(
@@ -103,6 +105,7 @@ export async function waitUntilClear(
       report(`Waiting: ${obstacles.join(' ')}`);
       nextReportMs *= 3;
     }
-    await clock.sleep(POLL_MS, signal);
+    return undefined;
   }
+  if (!(await pollFor(check, { intervalMs: POLL_MS, clock }, signal))) throw signal.reason;
 }

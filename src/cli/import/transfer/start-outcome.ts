@@ -1,6 +1,6 @@
 import type { AppReply__Output as AppReply } from '../../../generated/covey/v1/AppReply.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { retry } from '../../../lib/retry.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import type { CliSession } from '../../session.ts';
 
@@ -42,18 +42,17 @@ export async function resolveStartOutcome(
   timeout: AbortSignal = AbortSignal.timeout(RESOLVE_TIMEOUT_MS),
 ): Promise<StartOutcome> {
   let failure: CoveyError | undefined;
-  while (!timeout.aborted) {
-    try {
-      return await reconnect((session) => probe(session, app), timeout);
-    } catch (thrown) {
-      const error = asCoveyError(thrown);
-      if (timeout.aborted) throw failure ?? error;
-      if (error.code === 'cancelled' || error.code === 'denied') throw error;
-      failure = error;
-    }
-    await sleep(RETRY_MS, timeout);
+  const shouldRetry = (error: CoveyError): boolean => {
+    failure = error;
+    return error.code !== 'cancelled' && error.code !== 'denied';
+  };
+  const attempt = () => reconnect((session) => probe(session, app), timeout);
+  try {
+    return await retry(attempt, { intervalMs: RETRY_MS, shouldRetry }, timeout);
+  } catch (thrown) {
+    // The error of a call that the timeout has aborted does not show the cause.
+    throw failure ?? asCoveyError(thrown);
   }
-  throw failure ?? asCoveyError(timeout.reason);
 }
 
 async function probe({ connection, signal }: CliSession, app: string): Promise<StartOutcome> {

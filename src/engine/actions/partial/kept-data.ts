@@ -6,7 +6,7 @@ import { CLUSTER_NETWORK, isTenantNetwork } from '../../../access/people.ts';
 import { countConnectionsTo, readNodeConnections } from '../../../docker/connections.ts';
 import { NODE_PROJECT } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import type { UpstreamRequests } from '../../../proxy/caddy/requests.ts';
 import { containerHostNames } from '../drain.ts';
 import { serviceContainers } from '../service-containers.ts';
@@ -87,21 +87,21 @@ async function findConnected(
   containers: readonly Container[],
   signal: AbortSignal,
 ): Promise<Container[]> {
-  const deadline = performance.now() + CLOSING_WAIT_MS;
   let connected = [...containers];
-  while (connected.length > 0) {
+  async function isFinal(): Promise<boolean> {
     // Caddy may still serve streams although its admin API does not respond, so all count as connected.
     const requests = await caddyRequests(signal).catch(() => undefined);
-    if (requests === undefined) return connected;
+    if (requests === undefined) return true;
     const table = await readNodeConnections();
     connected = connected.filter((container) => {
       const hosts = containerHostNames(container, CLUSTER_NETWORK).map((host) => host.toLowerCase());
       const hasStream = requests.some(({ host = '', count }) => count > 0 && hosts.includes(host));
       return hasStream || countConnectionsTo(table, Object.values(container.networks)) > 0;
     });
-    if (performance.now() >= deadline) break;
-    if (connected.length > 0) await sleepOrThrow(POLL_INTERVAL_MS, signal);
+    return connected.length === 0;
   }
+  if (connected.length > 0)
+    await pollUntil(isFinal, { intervalMs: POLL_INTERVAL_MS, timeoutMs: CLOSING_WAIT_MS }, signal);
   return connected;
 }
 

@@ -5,7 +5,7 @@ import type { ConsulEvent, ConsulEvents } from '../../../consul/events.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import { asCoveyError, type ErrorCode } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { DISRUPTIVE_STEP_ID } from '../../follow/index.ts';
 
@@ -130,7 +130,9 @@ async function processEvent(
     signal: AbortSignal.any([signal, claim.lost]),
     caller: { name: `event ${record.id}`, role: 'operator' as const },
   };
-  for (let tries = 1; ; tries++) {
+  let tries = 0;
+  const attempt = async (): Promise<boolean> => {
+    tries++;
     let hasStopped = false;
     try {
       for await (const progress of startOperation(cluster, request, record.id, call)) {
@@ -139,7 +141,7 @@ async function processEvent(
         hasStopped ||= DISRUPTIVE_STEP_ID.test(progress.step?.id ?? '');
         if (progress.warning) logger.warn({ event: record.id }, progress.warning);
       }
-      return await claims.finish(record.id, 'done', signal);
+      await claims.finish(record.id, 'done', signal);
     } catch (thrown) {
       // A peer that is stopping or has lost the claim leaves the event to the others.
       if (call.signal.aborted) throw thrown;
@@ -147,11 +149,12 @@ async function processEvent(
       logger.error({ event: record.id, tries }, `The ${request.name} event failed: ${message}`);
       // A Consul server that has just started rejects tokens until it has caught up.
       const isTransient = TRANSIENT_CODES.has(code) || reason === 'unknown-consul-token';
-      if (!isTransient || (hasStopped && code === 'timeout') || tries === MAX_ATTEMPTS)
-        return claims.finish(record.id, 'failed', signal, { code, message });
-      await sleepOrThrow(retryDelayMs, call.signal);
+      if (isTransient && !(hasStopped && code === 'timeout') && tries < MAX_ATTEMPTS) return false;
+      await claims.finish(record.id, 'failed', signal, { code, message });
     }
-  }
+    return true;
+  };
+  await pollUntil(attempt, { intervalMs: retryDelayMs }, call.signal);
 }
 
 /** Transient errors. They are retried, because no user is waiting to fire the event again. */

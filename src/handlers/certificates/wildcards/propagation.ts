@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises';
 import { abortError } from '../../../lib/command.ts';
 import { formatElapsed, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { pollFor } from '../../../lib/retry.ts';
 import { parseDnsServer, queryRecordSet } from '../../ingress/index.ts';
 import type { ChallengeZone } from './zones.ts';
 
@@ -50,19 +50,17 @@ export async function waitForTextRecord(
       ({ values }) => (values.includes(value) ? 'present' : 'missing'),
       (thrown: unknown) => asCoveyError(thrown).message,
     );
-  const deadline = performance.now() + timeoutMs;
-  while (!signal.aborted) {
-    const results = await Promise.all(servers.map(query));
-    if (results.includes('present') && !results.includes('missing')) return;
-    if (performance.now() >= deadline) {
-      const states = servers.map((server, index) => `${server}: ${results[index]}`).join(', ');
-      throw new CoveyError(
-        'timeout',
-        `The TXT record ${name} has not reached the name servers after ${formatElapsed(timeoutMs)} (${states}).`,
-        { hint: 'Check that these servers serve the zone that covey updates, or set `acme.nameServers`.' },
-      );
-    }
-    await sleep(intervalMs, signal);
-  }
-  throw abortError(signal, `The wait for the TXT record ${name}`);
+  let results: string[] = [];
+  const findRecord = async (): Promise<true | undefined> => {
+    results = await Promise.all(servers.map(query));
+    return (results.includes('present') && !results.includes('missing')) || undefined;
+  };
+  if (await pollFor(findRecord, { intervalMs, timeoutMs }, signal)) return;
+  if (signal.aborted) throw abortError(signal, `The wait for the TXT record ${name}`);
+  const states = servers.map((server, index) => `${server}: ${results[index]}`).join(', ');
+  throw new CoveyError(
+    'timeout',
+    `The TXT record ${name} has not reached the name servers after ${formatElapsed(timeoutMs)} (${states}).`,
+    { hint: 'Check that these servers serve the zone that covey updates, or set `acme.nameServers`.' },
+  );
 }

@@ -5,6 +5,7 @@ import type { Engine } from '../../../docker/engine.ts';
 import { formatSize } from '../../../lib/bytes.ts';
 import { formatDuration, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { pollFor } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { diskUsageOf } from '../../tenants/index.ts';
@@ -54,9 +55,8 @@ export async function watchCopyLimits(
   signal: AbortSignal,
 ): Promise<CoveyError | undefined> {
   const startedAt = performance.now();
-  for (let pauseMs = MIN_PAUSE_MS; ; ) {
-    await sleep(pauseMs, signal);
-    if (signal.aborted) return undefined;
+  let pauseMs = MIN_PAUSE_MS;
+  async function findViolation(): Promise<CoveyError | undefined> {
     const checkedAt = performance.now();
     try {
       await assertSpaceForCopy(deps, source, 0);
@@ -68,7 +68,10 @@ export async function watchCopyLimits(
       deps.logger.warn({ app: source.app }, `Cannot measure a ${source.term}: ${error.message}`);
     }
     pauseMs = Math.max(MIN_PAUSE_MS, PAUSE_FACTOR * (performance.now() - checkedAt));
+    return undefined;
   }
+  await sleep(MIN_PAUSE_MS, signal);
+  return signal.aborted ? undefined : await pollFor(findViolation, { intervalMs: () => pauseMs }, signal);
 }
 
 async function assertTenantLimits(

@@ -3,7 +3,7 @@ import { createOneShotClient } from '../../../drill/connections/http1.ts';
 import { describeRequestError } from '../../../drill/expected.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { pollWithoutTimeout } from '../../../lib/retry.ts';
 
 const RETRY_DELAY_MS = 500;
 
@@ -35,15 +35,16 @@ export async function waitForPage(
 ): Promise<ProbedPage> {
   const deadline = AbortSignal.timeout(timeoutMs);
   let last: ProbedPage | string | undefined;
-  for (;;) {
+  async function request(): Promise<ProbedPage | undefined> {
     const page = await probePage(target, AbortSignal.any([signal, deadline])).catch(describeRequestError);
     if (typeof page !== 'string' && page.status < 500) return page;
     signal.throwIfAborted();
     // A request that the timeout aborted is less informative than the previous one.
     if (!deadline.aborted || last === undefined) last = page;
     if (deadline.aborted) throw pageError(what, last);
-    await sleepOrThrow(RETRY_DELAY_MS, signal);
+    return undefined;
   }
+  return await pollWithoutTimeout(request, RETRY_DELAY_MS, signal);
 }
 
 function pageError(what: string, last: ProbedPage | string): CoveyError {

@@ -6,7 +6,7 @@ import {
   type Finding,
   okFinding,
 } from '../../../lib/check.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
+import { pollWithoutTimeout } from '../../../lib/retry.ts';
 
 interface ContainerSource {
   container: string;
@@ -51,13 +51,14 @@ export function haproxyChecks(source: HaproxySource): Check[] {
       await source.live(signal);
       return okFinding(`${finding.found}, and its runtime API and master process respond`);
     },
-    'haproxy configuration': async (signal) => {
-      for (let attempt = 1; ; attempt++) {
+    'haproxy configuration': (signal) => {
+      let attempts = 0;
+      const check = async () => {
         const finding = checkHaproxyConfiguration(source, await source.disk(), await source.live(signal));
         // The file is written shortly before the worker loads it.
-        if (finding.state === 'ok' || attempt === MAX_ATTEMPTS) return finding;
-        await sleepOrThrow(RETRY_DELAY_MS, signal);
-      }
+        return finding.state === 'ok' || ++attempts === MAX_ATTEMPTS ? finding : undefined;
+      };
+      return pollWithoutTimeout(check, RETRY_DELAY_MS, signal);
     },
   });
 }

@@ -6,7 +6,6 @@ import { isPrivateAddress } from '../../../lib/ip-addresses.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { pollUntil } from '../../../lib/retry.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type CredentialDeps, loadCredentials, writeWithCredentials } from '../credentials.ts';
 import type { Ingress } from '../ingress.ts';
@@ -20,8 +19,7 @@ import { createDnsProvider, type DnsZoneSettings, loadDnsZones, type StoredDnsZo
 const MAX_ZONES = 10;
 const FIRST_UPDATE_TIMEOUT_MS = 30_000;
 const POLL_MS = 250;
-const TEST_READS = 5;
-const TEST_READ_INTERVAL_MS = 1_000;
+const TEST_READS = { maxChecks: 5, intervalMs: 1_000 };
 const CLEANUP_TIMEOUT_MS = 30_000;
 
 interface SetDnsDeps extends CredentialDeps {
@@ -128,10 +126,9 @@ async function testWrite(
   const record = { name: `_covey-test.${zone}`, type: 'TXT', value: randomUUID(), ttl } as const;
   await provider.change([{ ...record, action: 'add' }], signal);
   try {
-    for (let read = 0; read < TEST_READS; read++) {
-      if ((await provider.read([record], signal))[0]?.values.includes(record.value)) return;
-      await sleepOrThrow(TEST_READ_INTERVAL_MS, signal);
-    }
+    const isListed = async () =>
+      Boolean((await provider.read([record], signal))[0]?.values.includes(record.value));
+    if (await pollUntil(isListed, TEST_READS, signal)) return;
     throw new CoveyError(
       'failed',
       `The provider accepted a TXT record at ${record.name}, but does not list it.`,

@@ -5,7 +5,7 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Faults } from '../../../lib/faults.ts';
 import { singleLine } from '../../../lib/output-block.ts';
-import { backoffDelay } from '../../../lib/retry.ts';
+import { backoffDelay, pollFor } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import type { Ingress } from '../ingress.ts';
 import { competeForRole, type RoleTerm } from '../role-lease.ts';
@@ -107,11 +107,8 @@ async function writeDuringTerm(deps: ZoneWriterDeps, zone: WrittenZone, term: Ro
     withdrawn: ingress.nodes().flatMap(({ name, isWithdrawn }) => (isWithdrawn ? name : [])),
   });
   /** Returns false after the timeout. */
-  const waitFor = async (condition: () => boolean, timeoutMs: number): Promise<boolean> => {
-    const deadline = performance.now() + timeoutMs;
-    while (!signal.aborted && !condition() && performance.now() < deadline) await sleep(POLL_MS, signal);
-    return condition();
-  };
+  const waitFor = async (condition: () => boolean, timeoutMs: number): Promise<boolean> =>
+    (await pollFor(() => condition() || undefined, { intervalMs: POLL_MS, timeoutMs }, signal)) ?? false;
 
   // A node that was partitioned a moment ago still considers all other nodes down.
   await ingress.refresh(signal);

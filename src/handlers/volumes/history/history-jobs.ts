@@ -4,7 +4,7 @@ import { type Check, combineAppFindings, errorFinding } from '../../../lib/check
 import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
-import { sleep } from '../../../lib/sleep.ts';
+import { pollFor } from '../../../lib/retry.ts';
 import { publishedFactsOf } from '../../../observed/node-facts.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
 import { fetchHistory, type HistoryFetchDeps } from './fetch-history.ts';
@@ -121,12 +121,12 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
     failure: "Cannot fetch the app's earlier snapshots",
     concurrency: 2,
     async *changes(signal) {
-      while (!signal.aborted) {
+      function findChange(): true | undefined {
         const before = apps.map(({ name }) => reportOf(name).summary);
         reported = reportedHistories(gossip);
-        if (apps.some(({ name }, at) => reportOf(name).summary !== before[at])) yield;
-        await sleep(GOSSIP_POLL_INTERVAL_MS, signal);
+        return apps.some(({ name }, at) => reportOf(name).summary !== before[at]) || undefined;
       }
+      while (await pollFor(findChange, { intervalMs: GOSSIP_POLL_INTERVAL_MS }, signal)) yield;
     },
     jobs: async (view) => {
       if (view !== listedFor) await listApps(view);

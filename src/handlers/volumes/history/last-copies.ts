@@ -3,8 +3,8 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import { loadRecords } from '../../../cluster/records.ts';
 import { loadReleases } from '../../../cluster/releases.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { pollUntil } from '../../../lib/retry.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
-import { sleepOrThrow } from '../../../lib/sleep.ts';
 import { parseSnapshotName } from '../../../volumes/snapshot-name.ts';
 import { querySnapshotsOnNodes } from '../snapshots.ts';
 import { historyVolumesOf, retainedHistoryOf } from './retained.ts';
@@ -25,10 +25,10 @@ export async function waitUntilHistoryIsElsewhere(
   { pollMs, stallMs } = WAIT_TIMES,
 ): Promise<void> {
   let fewest = { count: Number.POSITIVE_INFINITY, at: 0 };
-  for (;;) {
+  async function areCopied(): Promise<boolean> {
     const remaining = await findLastCopies(deps, node, signal);
     const [first] = remaining;
-    if (first === undefined) return;
+    if (first === undefined) return true;
     if (remaining.length < fewest.count) fewest = { count: remaining.length, at: performance.now() };
     if (performance.now() - fewest.at >= stallMs) {
       const apps = [...new Set(remaining.map(({ app }) => app))].join(', ');
@@ -41,8 +41,9 @@ export async function waitUntilHistoryIsElsewhere(
         },
       );
     }
-    await sleepOrThrow(pollMs, signal);
+    return false;
   }
+  await pollUntil(areCopied, { intervalMs: pollMs }, signal);
 }
 
 /**
