@@ -66,6 +66,9 @@ export const LEASE_PREFIX = 'covey/lease/';
 /** The schedule and the last result of each app's failover tests, by app name. */
 export const FAILOVER_TEST_PREFIX = 'covey/failover-tests/';
 
+/** The last release of each app that has passed a rehearsal, by app name. See `RehearsedRelease`. */
+export const REHEARSAL_PREFIX = 'covey/rehearsals/';
+
 /** The cordoned nodes, by node name. See `Cordon`. */
 export const CORDON_PREFIX = 'covey/cordons/';
 

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../generated/covey/v1/MigrateRequest.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { DEPLOY_REQUEST_DEFAULTS } from './deploy-request.ts';
 
 /** The RPCs that create a preview. Their errors are passed on. */
 export interface PreviewCalls {
@@ -42,19 +43,12 @@ export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Pro
   const { source, branch, label, until, isNew, data, wait, protection } = spec;
   const master = spec.master ?? (isNew ? source.slave || source.master : '');
   const name = await calls.deploy({
+    ...DEPLOY_REQUEST_DEFAULTS,
     repo: source.repo,
     branch,
     master,
-    slave: '',
     trial: { of: source.name, label, until, access: '', password: '', ...protection },
-    update: false,
-    sameCommit: false,
-    newestImages: false,
-    noSlave: false,
-    discardWrites: false,
-    fromReplica: false,
     wait,
-    planOnly: false,
     requestId: randomUUID(),
   });
   await calls.follow(name);

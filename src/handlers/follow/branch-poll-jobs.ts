@@ -16,6 +16,7 @@ import type { Git } from '../../git/git.ts';
 import { asCoveyError, type CoveyError, type ErrorCode, ignoreCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller, RpcHandlers } from '../../rpc/handler.ts';
+import { DEPLOY_REQUEST_DEFAULTS } from '../../workflows/deploy-request.ts';
 import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import { type CommitStatusTarget, createCommitStatuses, failedDeployStatus } from './commit-statuses.ts';
@@ -212,17 +213,7 @@ export function branchPollJobs(deps: {
     caller: Caller,
     signal: AbortSignal,
   ): Promise<{ error: CoveyError; disrupted: boolean } | undefined> {
-    // Keep the app on its current nodes.
-    const placement = {
-      master: '',
-      slave: '',
-      sameCommit: false,
-      fromReplica: false,
-      newestImages: false,
-      noSlave: false,
-      discardWrites: false,
-    };
-    const request = { ...source, ...placement, update: false, wait: false, planOnly: false, trial: null };
+    const request = { ...DEPLOY_REQUEST_DEFAULTS, ...source };
     let disrupted = false;
     try {
       for await (const { step, warning } of deploy(request, { signal, caller })) {

@@ -10,6 +10,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { DEPLOY_REQUEST_DEFAULTS } from '../../workflows/deploy-request.ts';
 import { type AuthenticateDelegator, automaticCallerFor } from '../access/index.ts';
 import { DISRUPTIVE_STEP_ID, isStoppedByUser, TRANSIENT_DEPLOY_ERRORS } from '../follow/index.ts';
 import type { CheckLocalImages } from './outdated-handlers.ts';
@@ -96,20 +97,12 @@ export function createScheduledUpdate(deps: {
         throw new CoveyError('failed', 'The newest images failed to start earlier. Waiting for newer ones.');
       const caller = automaticCallerFor(authenticateDelegator, deployedBy, record, 'update');
       const { repo_url: repo, branch } = record;
-      const defaults = {
-        master: '',
-        slave: '',
-        noSlave: false,
-        discardWrites: false,
-        fromReplica: false,
-        update: false,
-        wait: false,
-        planOnly: false,
-        trial: null,
-      };
       const request = { repo, branch, sameCommit: true, newestImages: true, requestId: randomUUID() };
       logger.info({ app, images: newer }, 'Deploying newer images of the app');
-      for await (const { step, warning } of deploy({ ...defaults, ...request }, { signal, caller })) {
+      for await (const { step, warning } of deploy(
+        { ...DEPLOY_REQUEST_DEFAULTS, ...request },
+        { signal, caller },
+      )) {
         disrupted ||= DISRUPTIVE_STEP_ID.test(step?.id ?? '');
         if (warning) logger.warn({ app }, warning);
       }

@@ -7,6 +7,7 @@ import { asCoveyError, type ErrorCode } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { pollUntil } from '../../../lib/retry.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { DEPLOY_REQUEST_DEFAULTS } from '../../../workflows/deploy-request.ts';
 import { DISRUPTIVE_STEP_ID } from '../../follow/index.ts';
 
 export interface EventBridgeDeps extends Pick<ClusterContext, 'node' | 'logger'> {
@@ -179,19 +180,5 @@ function startOperation(
     return cluster.Migrate({ source, target: app, ...options }, call);
   }
   const { master, slave, update } = request.payload;
-  return cluster.Deploy(
-    {
-      ...common,
-      master,
-      slave: slave ?? '',
-      update,
-      fromReplica: false,
-      sameCommit: false,
-      newestImages: false,
-      noSlave: false,
-      discardWrites: false,
-      trial: null,
-    },
-    call,
-  );
+  return cluster.Deploy({ ...DEPLOY_REQUEST_DEFAULTS, ...common, master, slave: slave ?? '', update }, call);
 }

@@ -1,0 +1,18 @@
+import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
+
+/** The defaults of a `Deploy` request, for callers that invoke the handler without gRPC. */
+export const DEPLOY_REQUEST_DEFAULTS = {
+  master: '',
+  slave: '',
+  update: false,
+  wait: false,
+  planOnly: false,
+  fromReplica: false,
+  sameCommit: false,
+  newestImages: false,
+  trial: null,
+  noSlave: false,
+  discardWrites: false,
+  rehearsal: null,
+  rehearsalId: '',
+} as const satisfies Partial<DeployRequest>;
