@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { normaliseRepo } from './identity.ts';
+import { namedAppSource, normaliseRepo } from './identity.ts';
+import { userSettingsOf } from './model.ts';
 import { type AppSettings, gitSourceOf } from './settings/settings.ts';
 import { deployCommandOf } from './suggested-commands.ts';
 
-/** The record field of a preview, which is a copy of another app that runs a different branch. */
+/** The record field of a preview, which is a copy of another app that runs other code. */
 export const previewSchema = z.looseObject({
   /** The name of the original app. */
   of: z.string(),
@@ -34,7 +35,7 @@ interface RecordFields {
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
 
 /**
- * Describes a preview of `source` for another branch of its repository.
+ * Describes a preview of `source` for another branch of its repository, or for an upload.
  * @param source.labels the labels of the app's other previews
  * @param options.label if empty, the existing label, or one derived from the branch
  * @throws CoveyError `invalid`, or `refused` if the branch already has an app that is not a
@@ -43,7 +44,7 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
 export function describePreview(
   source: { name: string; record: RecordFields; labels?: readonly string[] },
   target: { name: string; repoUrl: string; branch: string; record: RecordFields | undefined },
-  options: { label: string; until: number },
+  options: { label: string; until: number; upload?: string },
   now: number,
 ): PreviewSettings {
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
@@ -59,14 +60,7 @@ export function describePreview(
       `Cannot create a preview of ${source.name}: its import has not finished, so its data is incomplete.`,
       { hint: 'Run the `covey app import` command again to finish the import.' },
     );
-  if (source.record.settings?.source?.kind === 'upload')
-    throw new CoveyError(
-      'refused',
-      `Cannot create a preview of ${source.name}: it was uploaded from a directory, so it has no branches.`,
-      {
-        hint: `In its directory, create a second instance with \`covey up --name NAME\`. Copy the data with \`covey app migrate ${source.name} NAME\`.`,
-      },
-    );
+  assertSuitableCode(source, target, options.upload ? 'directory' : 'branch');
   const code = gitSourceOf(source.record);
   if (normaliseRepo(repo) !== target.repoUrl || [branch, code.branch].includes(target.branch))
     throw fail(
@@ -91,15 +85,51 @@ export function describePreview(
     );
   if (options.until !== 0 && options.until <= now)
     throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
-  const hosts = new Set(domains.map((domain) => domain.replace(/:\d+$/, '')));
-  return {
-    of: source.name,
-    label,
-    hosts: Object.fromEntries(
-      [...hosts].map((host) => [host, host.replace(/^(\*\.)?/, (wildcard) => `${wildcard}${label}.`)]),
-    ),
-    until: options.until,
-  };
+  return { of: source.name, label, hosts: prefixedHosts(domains, label), until: options.until };
+}
+
+/** Maps the host of each domain to the host of the preview with this label. */
+export function prefixedHosts(domains: readonly string[], label: string): PreviewSettings['hosts'] {
+  const hosts = domains.map((domain) => domain.replace(/:\d+$/, ''));
+  return Object.fromEntries(
+    hosts.map((host) => [host, host.replace(/^(\*\.)?/, (wildcard) => `${wildcard}${label}.`)]),
+  );
+}
+
+type PreviewCode = 'branch' | 'directory';
+
+/** Returns the kind of code that a preview runs. Only a branch is followed, and can be deleted. */
+export const previewCodeOf = ({ settings }: Pick<RecordFields, 'settings'>): PreviewCode =>
+  settings?.source?.kind === 'upload' ? 'directory' : 'branch';
+
+/** Returns the repository of a preview that runs code of its original, or undefined for any other app. */
+export function previewCodeSourceOf(
+  preview: PreviewSettings | null | undefined,
+  settings: AppSettings | undefined,
+): { repo: string; branch: string } | undefined {
+  return preview && settings?.source?.kind === 'upload' ? namedAppSource(preview.of) : undefined;
+}
+
+/** @throws CoveyError `refused` if the original or an existing preview cannot run this kind of code */
+function assertSuitableCode(
+  source: { name: string; record: RecordFields },
+  target: { name: string; record: RecordFields | undefined },
+  code: PreviewCode,
+): void {
+  const refuse = (reason: string, hint: string) =>
+    new CoveyError('refused', `Cannot preview a ${code} of ${source.name}: ${reason}.`, { hint });
+  if (code === 'branch' && source.record.settings?.source?.kind === 'upload')
+    throw refuse(
+      'it was uploaded from a directory, so it has no branches',
+      `In its directory, run \`covey app preview ${source.name} .\` instead.`,
+    );
+  if (code === 'directory' && !userSettingsOf(source.record))
+    throw refuse('it has no settings', `Run \`covey app adopt ${source.name}\` first.`);
+  if (target.record?.trial && previewCodeOf(target.record) !== code)
+    throw refuse(
+      `${target.name} is the preview of a ${previewCodeOf(target.record)}`,
+      `Remove that preview with \`covey app destroy ${target.name}\`, or give the directory's preview another \`--name\`.`,
+    );
 }
 
 /** Returns a label for a branch. It ends in a hash if the branch is too long or the label taken. */

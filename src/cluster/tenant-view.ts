@@ -10,13 +10,13 @@ export function toTenantViewApp(app: ViewedApp): TenantViewApp {
   const names = { name, project: projectOf(name) };
   if (!('record' in app))
     return { ...names, owner: undefined, repo: '', master: '', slave: undefined, volumes: [] };
-  const { owner, repo_url: repo, master, slave, volumes, ct, settings } = app.record;
+  const { owner, repo_url: repo, master, slave, volumes, ct, settings, trial } = app.record;
   const source = settings?.source;
   return {
     ...names,
     owner: owner ?? undefined,
     repo: normaliseRepo(repo),
-    source: source && (source.kind === 'git' ? source.repo : namedAppSource(name).repo),
+    source: source && (source.kind === 'git' ? source.repo : namedAppSource(trial?.of ?? name).repo),
     master,
     slave: slave ?? undefined,
     volumes,

@@ -1,8 +1,12 @@
 import { randomUUID } from 'node:crypto';
+import { nameInAddress } from '../app/identity.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../generated/covey/v1/MigrateRequest.ts';
+import type { Trial__Output as PreviewRequest } from '../generated/covey/v1/Trial.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { DEPLOY_REQUEST_DEFAULTS } from './deploy-request.ts';
+
+const PREVIEW_REQUEST_DEFAULTS = { access: '', password: '', upload: '', paths: [] };
 
 /** The RPCs that create a preview. Their errors are passed on. */
 export interface PreviewCalls {
@@ -12,10 +16,22 @@ export interface PreviewCalls {
   migrate(request: MigrateRequest): Promise<unknown>;
 }
 
+/** The files of a directory, as in `Trial`. */
+export type PreviewUpload = Pick<PreviewRequest, 'upload' | 'paths'>;
+
+/**
+ * Returns the branch that identifies a preview whose code does not come from a branch. It contains
+ * the original's branch if other apps may have the same repository.
+ */
+export const previewBranchOf = (original: { repo: string; branch: string }, name: string): string =>
+  nameInAddress(original.repo) === undefined ? `${original.branch}-${name}` : name;
+
 export interface PreviewSpec {
   /** The app to copy. */
   source: { name: string; repo: string; master: string; slave: string; volumes: readonly string[] };
   branch: string;
+  /** If set, the preview runs these files, and `branch` only identifies it. */
+  files?: PreviewUpload | undefined;
   /** The prefix of the preview's host names. If empty, it is derived from the branch. */
   label: string;
   /** The expiry in Unix milliseconds, or 0 for none. */
@@ -37,22 +53,34 @@ export interface PreviewSpec {
 /**
  * Deploys the branch as a preview, follows the branch, and copies the app's data. Returns the
  * preview's name. If the copy fails, the preview keeps running, and the error explains how to copy
- * the data later.
+ * the data later. An upload has no initial data, so its preview gets the copy before it starts.
  */
 export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Promise<string> {
-  const { source, branch, label, until, isNew, data, wait, protection } = spec;
+  const { source, branch, label, until, isNew, data, wait, protection, files } = spec;
+  const needsData = isNew && data && source.volumes.length > 0;
+  const startsOnCopy = needsData && files !== undefined;
   const master = spec.master ?? (isNew ? source.slave || source.master : '');
   const name = await calls.deploy({
     ...DEPLOY_REQUEST_DEFAULTS,
     repo: source.repo,
     branch,
     master,
-    trial: { of: source.name, label, until, access: '', password: '', ...protection },
+    trial: {
+      ...PREVIEW_REQUEST_DEFAULTS,
+      of: source.name,
+      label,
+      until,
+      copyData: startsOnCopy,
+      ...protection,
+      ...files,
+    },
+    update: startsOnCopy,
     wait,
     requestId: randomUUID(),
   });
+  if (files) return name;
   await calls.follow(name);
-  if (isNew && data && source.volumes.length > 0) await copyData(calls, source.name, name, wait);
+  if (needsData) await copyData(calls, source.name, name, wait);
   return name;
 }
 

@@ -3,7 +3,7 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { deployPreview, type PreviewSpec } from '../../workflows/preview.ts';
+import { deployPreview, type PreviewSpec, previewBranchOf } from '../../workflows/preview.ts';
 import { findDeployedApp, listApps } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
 import { APP_HELP } from '../options.ts';
@@ -22,16 +22,27 @@ A preview runs the branch on a copy of the app's replicated volumes, under its
 own host names. For the branch "cart", shop.example.com becomes
 cart.shop.example.com. New commits on the branch are deployed automatically.
 
+A preview can also run the files of a directory, if \`covey up\` created the app.
+Its hosts start with "preview.", and running the command again uploads the
+changes. If the app has branches, start the path with ./, ../ or /.
+
 A preview requires covey's sign-in if \`covey up\` created the app, or if the app
 has a protected site. Other previews are public, unless you protect them.
 
 covey removes the preview and its data when it expires or its branch is deleted.
-To change its lifetime, run the command again for the same branch.
+To change its lifetime, run the command again.
 
 Examples:
   covey app preview shop cart
+  covey app preview shop .
   covey app preview shop feature/new-cart --name cart --for 2d
   covey app preview shop cart --password`;
+
+/** Matches the paths that are not valid branch names. */
+const DIRECTORY_PATH = /^(\.\.?([\\/]|$)|[\\/]|[A-Za-z]:)|[\\/]$/;
+
+/** The default host name prefix for the preview of a directory. */
+const DIRECTORY_LABEL = 'preview';
 
 interface Options extends SiteAccessFlags {
   public?: boolean;
@@ -43,16 +54,16 @@ interface Options extends SiteAccessFlags {
   wait?: boolean;
 }
 
-/** `covey app preview`: deploys the branch, follows it, and copies the app's data. */
+/** `covey app preview`: deploys a branch or a directory, and copies the app's data. */
 export function preview(): Command {
   return addSiteAccessFlags(new Command('preview'))
-    .description('deploy a branch as a temporary copy of an app')
+    .description('deploy a branch or a directory as a temporary copy of an app')
     .argument('<app>', APP_HELP)
-    .argument('<branch>', "another branch of the app's repository")
+    .argument('<branch-or-dir>', "another branch of the app's repository, or a directory of its project")
     .addOption(
       new Option('--public', 'let anyone open the preview').conflicts(['signIn', 'password', 'askPassword']),
     )
-    .option('--name <name>', 'set the host name prefix (default: derived from the branch name)')
+    .option('--name <name>', 'set the host name prefix (default: derived from the branch name, or "preview")')
     .option(
       '--for <time>',
       'remove the preview after this time, such as 12h or 7d; `off` disables expiry',
@@ -65,20 +76,28 @@ export function preview(): Command {
     .option('--no-data', "start with empty volumes instead of a copy of the app's data")
     .option('--wait', 'wait if another operation has locked the app or the preview, instead of failing')
     .addHelpText('after', help)
-    .action(async (name: string, branch: string, options: Options, command: Command) => {
+    .action(async (name: string, code: string, options: Options, command: Command) => {
       const lifetimeMs = parseInterval(options.for);
       await withPeer(command, async (session) => {
         const app = await findDeployedApp(name, session);
+        const isDirectory = app.source === 'upload' || DIRECTORY_PATH.test(code);
+        const label = options.name ?? (isDirectory ? DIRECTORY_LABEL : '');
+        const branch = isDirectory ? previewBranchOf(app, label) : code;
         const existing = (await listApps(session)).find(
           (each) => each.repo === app.repo && each.branch === branch,
         );
         if ((options.master ?? existing?.master ?? (app.slave || app.master)) === app.master)
           await warnAboutSharedNode(app, session);
         const protection = await requestedAccess(options, session.signal);
+        // Imported on demand, as in `covey up`.
+        const files = isDirectory
+          ? await (await import('../up/preview-upload.ts')).uploadForPreview(session, app, code)
+          : undefined;
         const spec: PreviewSpec = {
           source: app,
           branch,
-          label: options.name ?? '',
+          files,
+          label,
           until: lifetimeMs === 0 ? 0 : Date.now() + lifetimeMs,
           master: options.master,
           isNew: !existing,

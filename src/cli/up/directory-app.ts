@@ -32,7 +32,7 @@ export async function findDirectoryApps(session: CliSession): Promise<App[]> {
   const first = named && (await inspect(named));
   if (first?.isFromHere) return [first.app];
   const others = await Promise.all(
-    apps.filter((app) => app !== named && app.source === 'upload').map(inspect),
+    apps.filter((app) => app !== named && !app.trial && app.source === 'upload').map(inspect),
   );
   const deployed = others.filter(({ isFromHere }) => isFromHere).map(({ app }) => app);
   if (deployed.length > 0) return deployed;

@@ -3,6 +3,7 @@ import { otherAppError } from '../../access/deploy-token.ts';
 import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
+import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -15,7 +16,7 @@ import { type CliSession, interruptible, withPeer } from '../session.ts';
 import { analyzeDirectory, type DirectoryAnalysis } from './analyze.ts';
 import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { assertSeedsAreIdle } from './live-data.ts';
-import { describeLocalDataChanges } from './local-data-changes.ts';
+import { type DirectoryInVolume, describeLocalDataChanges } from './local-data-changes.ts';
 import { STAND_IN_VALUE } from './local-variables.ts';
 import { withPlainAppName } from './new-app-secrets.ts';
 import { withOrigin } from './origin/compare-origins.ts';
@@ -70,12 +71,7 @@ export async function upFromDirectory(
     const volumes = stored?.volumes ?? [];
     // This comes first, so that a file edited during the upload is never treated as deployed.
     const uploadWithoutData = await commitWithoutData(root, analysis, volumes, signal);
-    const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, volumes);
-    await assertSeedsAreIdle(root, paths.data, signal);
-    // An older app's `COPY . .` has never had the values, and its image may serve the copied files.
-    const envInBuilds = stored === undefined || stored.source?.envInBuilds === true;
-    const envFiles = paths.envFiles && { ...paths.envFiles, isNamedOnly: !envInBuilds };
-    const prepared = await prepareUpload(root, { ...paths, ...(envFiles && { envFiles }) }, signal);
+    const { prepared, inVolumes, envInBuilds } = await prepareDirectory(root, analysis, stored, signal);
 
     const origin = await readLocalOrigin(root, prepared.digest, signal);
     const otherSource = await describeOtherSource(session, { target, analysis });
@@ -169,6 +165,22 @@ export function pathChoicesOf(analysis: DirectoryAnalysis): PathSetting[] {
   return [...found, ...changes.paths];
 }
 
+/** Selects and hashes the files to upload. `stored` is undefined for a new app. */
+export async function prepareDirectory(
+  root: string,
+  analysis: DirectoryAnalysis,
+  stored: SettingsReply | undefined,
+  signal: AbortSignal,
+): Promise<{ prepared: PreparedUpload; inVolumes: DirectoryInVolume[]; envInBuilds: boolean }> {
+  const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, stored?.volumes ?? []);
+  await assertSeedsAreIdle(root, paths.data, signal);
+  // An older app's `COPY . .` has never had the values, and its image may serve the copied files.
+  const envInBuilds = stored === undefined || stored.source?.envInBuilds === true;
+  const envFiles = paths.envFiles && { ...paths.envFiles, isNamedOnly: !envInBuilds };
+  const prepared = await prepareUpload(root, { ...paths, ...(envFiles && { envFiles }) }, signal);
+  return { prepared, inVolumes, envInBuilds };
+}
+
 interface UploadInput {
   prepared: PreparedUpload;
   target: UpTarget;
@@ -176,7 +188,7 @@ interface UploadInput {
 }
 
 /** Sends the files that the cluster does not have. Returns the upload's commit and its warnings' IDs. */
-async function uploadSource(
+export async function uploadSource(
   session: CliSession,
   { prepared, target, placement }: UploadInput,
 ): Promise<{ upload: string; acceptedUploadWarnings: string[] }> {

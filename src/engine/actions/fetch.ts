@@ -97,10 +97,14 @@ export const fetchStep = defineNodeStep({
   },
 });
 
-/** An adopted app keeps the repository in its record, but its uploads have their own address. */
+/**
+ * An adopted app keeps the repository in its record, but its uploads have their own address. The
+ * action of a preview has the address of its original's uploads already.
+ */
 function withUploadAddress(action: FetchAction): FetchAction {
-  const { settings: release } = action;
-  return release?.settings.source?.kind === 'upload' ? { ...action, ...namedAppSource(release.app) } : action;
+  const { settings: release, hosts } = action;
+  if (hosts || release?.settings.source?.kind !== 'upload') return action;
+  return { ...action, ...namedAppSource(release.app) };
 }
 
 async function fetchRelease(

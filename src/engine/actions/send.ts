@@ -133,7 +133,7 @@ export const dropStep = defineNodeStep({
   schema: z.object({ kind: z.literal('drop'), snapshots, from: z.string() }),
   fill: fillSnapshots,
   run: async (deps: DropDeps, { snapshots }, options) => removeSnapshots(deps, snapshots, options),
-  undo: null, // The step runs after the commit.
+  undo: null, // The sender still has the snapshots.
 });
 
 async function removeSnapshots(

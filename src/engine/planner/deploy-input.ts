@@ -1,7 +1,7 @@
 import type { ReleaseComparison } from '../../app/changes/service-change.ts';
 import type { Identity } from '../../app/identity.ts';
 import type { ImageOrigins } from '../../app/origins.ts';
-import type { AppRecord } from '../../app/record.ts';
+import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
@@ -72,6 +72,8 @@ export interface DeployInput {
    */
   insecure: boolean;
   data: ReleaseData;
+  /** For a new preview: the locked app whose data it starts with, and that app's running release. */
+  copyOf?: (NamedRecord & { release: Pick<Release, 'volumes'> }) | undefined;
   /** The app's current state on the new master. */
   survey: NodeSurvey;
   /** The app's current state on the old master, if that is another node. */

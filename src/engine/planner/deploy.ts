@@ -11,6 +11,7 @@ import {
   balanceWarnings,
   isServedByOtherNodes,
 } from './balanced.ts';
+import { copiedDataWarnings } from './copied-data.ts';
 import { clientCertificateWarnings, slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
 import { dataPathWarnings } from './data-path-warnings.ts';
 import type { DeployInput } from './deploy-input.ts';
@@ -21,6 +22,7 @@ import {
   volumesToImport,
   withoutNamedMounts,
 } from './driver-change.ts';
+import { postMigrateScriptOf } from './migrate.ts';
 import { addDetach, addPartialDeploy, findPartialDeploy, serviceChangesOf } from './partial.ts';
 import { partialDeployWarnings } from './partial-warnings.ts';
 import { addDataSteps, arrivingVolumes } from './release-data.ts';
@@ -36,6 +38,7 @@ import {
   addStart,
   knownGoodServices,
   pinningFieldsOf,
+  type ReleaseScript,
   runningImagesOf,
 } from './release-steps.ts';
 import { addSnapshotPromotion } from './restore.ts';
@@ -102,6 +105,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
     ...deployPlanWarnings(input),
     ...volumeDriverWarnings(input),
     ...dataPathWarnings(input),
+    ...copiedDataWarnings(input),
     ...(isServedByOtherNodes(input) ? [] : slowStopWarnings(steps.list, input.oldSurvey ?? survey)),
     ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
     ...balanceWarnings(input),
@@ -202,6 +206,20 @@ function buildStepTitle(images: DeployInput['images'], imageSource: string | und
 
 const runsScript = ({ update, release }: DeployInput): boolean => update && release.hasUpdateScript;
 
+/** Returns the scripts that adapt the data before the release serves requests. */
+function scriptsOf(input: DeployInput): ReleaseScript[] {
+  const { identity, record, release, copyOf } = input;
+  const { repo, branch } = gitSourceOf({
+    repo_url: identity.repoUrl,
+    branch: identity.branch,
+    settings: record.settings,
+  });
+  return [
+    ...(copyOf && release.hasPostMigrateScript ? [postMigrateScriptOf(copyOf.record, record)] : []),
+    ...(runsScript(input) ? [{ script: 'update.sh', args: ['-r', repo, '-b', branch] }] : []),
+  ];
+}
+
 /**
  * Returns the start-first deploy if nothing else about the app changes, or the reason against it.
  */
@@ -236,28 +254,19 @@ function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources[
     .map((volume) => volume.full)
     .filter((full) => !survey.volumes.includes(full) && !arriving.includes(full));
   const data = addDataSteps(steps, input);
-  const { repo, branch } = gitSourceOf({
-    repo_url: identity.repoUrl,
-    branch: identity.branch,
-    settings: record.settings,
-  });
-  const update = { script: 'update.sh', args: ['-r', repo, '-b', branch] };
-  // A tenant's script runs in one of the app's containers, so the app must be started first.
-  const runsInContainer = runsScript(input) && Boolean(record.owner);
-  if (runsScript(input) && !runsInContainer) {
-    steps.add(record.master, 'run update.sh', {
-      kind: 'script',
-      folder: releaseDir,
-      project: identity.project,
-      ...update,
-      newVolumes,
-      ...(input.existing?.record.master === record.master && { inherits: true }),
-    });
+  const scripts = scriptsOf(input);
+  // A tenant's scripts run in one of the app's containers, so the app must be started first.
+  const runsInContainer = Boolean(record.owner);
+  if (scripts.length > 0 && !runsInContainer) {
+    const inherits = input.existing?.record.master === record.master && { inherits: true };
+    const common = { kind: 'script', folder: releaseDir, project: identity.project, newVolumes } as const;
+    for (const { script, args, suffix } of scripts)
+      steps.add(record.master, `run ${script}`, { ...common, script, args, ...inherits }, suffix);
     addHaltAfterScripts(steps, identity.project, record);
   }
   // update.sh may change the data in any way, so no service is known to work.
   const known = runsScript(input) ? {} : knownGoodServices(input, newVolumes);
-  addStart(steps, input, { newVolumes, known, script: runsInContainer ? update : undefined });
+  addStart(steps, input, { newVolumes, known, scripts: runsInContainer ? scripts : [] });
   addStepsAfterMaster(steps, input);
   return data;
 }

@@ -1,7 +1,7 @@
 import type { CommonVolumes } from '../../app/definition/common-volumes.ts';
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import { normaliseRepo } from '../../app/identity.ts';
-import { deployDirectory } from '../../app/record.ts';
+import { type AppRecord, deployDirectory, type NamedRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import { assertNotImporting, assertScriptCanRun, staysStoppedWarnings } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
@@ -10,7 +10,7 @@ import { createWarning } from '../../lib/warnings.ts';
 import { BEFORE_MIGRATE_LABEL } from '../../volumes/snapshot-name.ts';
 import { type Action, createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
 import { volumeInUseWarnings } from './cutover.ts';
-import { addHaltAfterScripts } from './release-steps.ts';
+import { addHaltAfterScripts, type ReleaseScript } from './release-steps.ts';
 import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
 import { addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
 
@@ -40,7 +40,8 @@ export function planMigrate(input: MigrateInput): Plan {
   const scripts = scriptsOf(input);
   for (const { script } of scripts) assertScriptCanRun(target, script);
   const steps = createPlanBuilder(input.coordinator);
-  const transfer = addSourceTransfer(steps, input);
+  const copied = common.pairs.map((pair) => pair.source);
+  const transfer = addSourceTransfer(steps, { source, volumes: copied, to: master });
   const maintenance = { kind: 'maintenance', operation: requestId } as const;
   if (!input.inMaintenance)
     steps.add(master, `turn on maintenance mode for ${target.name}`, { ...maintenance, on: true });
@@ -78,14 +79,12 @@ export function planMigrate(input: MigrateInput): Plan {
  * Adds the steps that take one consistent set of the source's snapshots and send it to the target's
  * master. `passing` means that the received snapshots are temporary.
  */
-function addSourceTransfer(
+export function addSourceTransfer(
   steps: PlanBuilder,
-  { source, existing, common }: MigrateInput,
+  { source, volumes, to }: { source: NamedRecord; volumes: string[]; to: string },
 ): { from: string; passing: boolean } {
   const { name } = source;
   const { master: sourceMaster, slave } = source.record;
-  const to = existing.record.master;
-  const volumes = common.pairs.map((pair) => pair.source);
   const keep = { kind: 'keep', volumes } as const;
   const from = steps.add(sourceMaster, `take a snapshot of each volume of ${name}`, keep, 'source', name);
   if (sourceMaster === to) return { from, passing: false };
@@ -109,26 +108,25 @@ function addDataReplacement(steps: PlanBuilder, input: MigrateInput, snapshotSte
   steps.add(existing.record.master, 'restore the volumes from the snapshots', restore);
 }
 
-interface MigrateScript {
-  script: string;
-  args: string[];
-  /** Distinguishes the script's step from that of the other script. */
-  suffix?: string;
-}
+const scriptArgsOf = ({ repo_url: repo, branch }: AppRecord): string[] => [
+  '-r',
+  normaliseRepo(repo),
+  '-b',
+  branch,
+];
+
+/** Returns the script that adapts the data of `source` to `target`. */
+export const postMigrateScriptOf = (source: AppRecord, target: AppRecord): ReleaseScript => ({
+  script: 'post_migrate.sh',
+  args: ['-R', normaliseRepo(source.repo_url), '-B', source.branch, ...scriptArgsOf(target)],
+  suffix: 'post_migrate',
+});
 
 /** Returns the scripts that adapt the copied data to the target. */
-function scriptsOf({ existing, source, release, update }: MigrateInput): MigrateScript[] {
-  const { repo_url: repo, branch } = existing.record;
-  const targetArgs = ['-r', normaliseRepo(repo), '-b', branch];
-  const sourceArgs = ['-R', normaliseRepo(source.record.repo_url), '-B', source.record.branch];
-  const postMigrate = {
-    script: 'post_migrate.sh',
-    args: [...sourceArgs, ...targetArgs],
-    suffix: 'post_migrate',
-  };
+function scriptsOf({ existing: { record }, source, release, update }: MigrateInput): ReleaseScript[] {
   return [
-    ...(release.hasPostMigrateScript ? [postMigrate] : []),
-    ...(update && release.hasUpdateScript ? [{ script: 'update.sh', args: targetArgs }] : []),
+    ...(release.hasPostMigrateScript ? [postMigrateScriptOf(source.record, record)] : []),
+    ...(update && release.hasUpdateScript ? [{ script: 'update.sh', args: scriptArgsOf(record) }] : []),
   ];
 }
 

@@ -4,6 +4,7 @@ import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
+import { addDataCopy } from './copied-data.ts';
 import { addStartupHold } from './cutover.ts';
 import type { DeployInput, ReleaseData } from './deploy-input.ts';
 import { addHidingVolumeRemoval, addVolumeImport } from './driver-change.ts';
@@ -31,6 +32,7 @@ export function addDataSteps(steps: PlanBuilder, input: DeployInput): ReleaseSou
   const { existing, record, data } = input;
   if (!existing) {
     addVolumeImport(steps, input);
+    addDataCopy(steps, input);
     if (data.from === 'snapshots') addDestroyedAppRestore(steps, input, data.choices);
     return { from: '', snapshots: {} };
   }

@@ -15,9 +15,11 @@ import { type PlanBuilder, registerAction } from '../plan.ts';
 import { addStartupHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
 
-interface ContainerScript {
+export interface ReleaseScript {
   script: string;
   args: string[];
+  /** Distinguishes the script's step from that of another script. */
+  suffix?: string;
 }
 
 /** Lets a node fetch the commit from the master, so that it needs no access to the repository. */
@@ -139,13 +141,13 @@ export function addStart(
   steps: PlanBuilder,
   input: DeployInput,
   /**
-   * `known`: the services that ran before. `script`: runs in a container before the health check.
+   * `known`: the services that ran before. `scripts`: run in a container before the health check.
    */
   {
     newVolumes,
     known,
-    script,
-  }: { newVolumes: string[]; known: KnownServiceImages; script: ContainerScript | undefined },
+    scripts,
+  }: { newVolumes: string[]; known: KnownServiceImages; scripts: readonly ReleaseScript[] },
 ): void {
   const { identity, releaseDir, record, existing } = input;
   const { name, project } = identity;
@@ -170,8 +172,8 @@ export function addStart(
     addStartupHold(steps, input);
   const failover = resumesRunningCode(input) && { isFailover: true };
   steps.add(master, title, { ...start, ...inherits, ...only, ...created, ...failover });
-  if (script)
-    steps.add(master, `run ${script.script}`, { kind: 'inside', folder: releaseDir, project, ...script });
+  for (const { script, args, suffix } of scripts)
+    steps.add(master, `run ${script}`, { kind: 'inside', folder: releaseDir, project, script, args }, suffix);
   const sites = upstreamsOf(record);
   if (!isStopped)
     steps.add(

@@ -16,6 +16,7 @@ import type { CopyAction } from '../actions/copy-mounts.ts';
 import type { FilledVolume } from '../actions/filled-volumes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
+import { copiedVolumesOf } from './copied-data.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image' | 'inContainer'>;
@@ -40,7 +41,8 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
   const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
   // A failover also restores the volumes that the app shares with others.
   const shared = data.from === 'replicas' ? protectedVolumes : [];
-  const taken = [...survey.volumes, ...restored, ...shared, ...(existing?.record.volumes ?? [])];
+  const copied = copiedVolumesOf(input)?.pairs.map(({ target }) => target) ?? [];
+  const taken = [...survey.volumes, ...restored, ...copied, ...shared, ...(existing?.record.volumes ?? [])];
   const paths = release.summary?.paths ?? [];
   return paths.flatMap((path) => {
     const { volume: name } = path;

@@ -1,7 +1,7 @@
 import { commonVolumes } from '../../app/definition/common-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
 import { assertNoVolumeLost, deployDirectory, formatDeployDate } from '../../app/record.ts';
-import { releaseSchema } from '../../app/release.ts';
+import { type Release, releaseSchema } from '../../app/release.ts';
 import {
   type AppRecords,
   type ExistingRecord,
@@ -113,22 +113,37 @@ async function runMigration(
   await operation.execute(plan, target, { record: { ...record, migrated } }, deployId);
 }
 
+/** @param source the app's name, if it is the source app of the operation */
+export async function inspectRunningRelease(
+  { deployRoot }: Pick<EngineContext, 'deployRoot'>,
+  operation: AppOperation,
+  { name, record }: ExistingRecord,
+  source?: string,
+): Promise<Release> {
+  const { master, commit = '' } = record;
+  const releaseDir = deployDirectory(deployRoot, name, record);
+  const inspect = {
+    kind: 'inspect',
+    folder: releaseDir,
+    project: projectOf(name),
+    commit,
+    isOld: true,
+  } as const;
+  return releaseSchema.parse(await operation.prepare(master, `read the release of ${name}`, inspect, source));
+}
+
 /** Returns the app's running release and a survey of its master. */
 async function inspectApp(
   deps: EngineContext,
   operation: AppOperation,
-  { name, record }: ExistingRecord,
+  app: ExistingRecord,
   source?: string,
 ) {
-  const { master, commit = '' } = record;
-  const project = projectOf(name);
-  const releaseDir = deployDirectory(deps.deployRoot, name, record);
-  const inspect = { kind: 'inspect', folder: releaseDir, project, commit, isOld: true } as const;
-  const title = `read the release of ${name}`;
-  const release = releaseSchema.parse(await operation.prepare(master, title, inspect, source));
+  const { name, record } = app;
+  const release = await inspectRunningRelease(deps, operation, app, source);
   const volumes = release.volumes.map((volume) => volume.full);
   const query = { operation, name, volumes, title: `inspect the containers and volumes of ${name}`, source };
-  return { release, survey: await surveyNode(master, query) };
+  return { release, survey: await surveyNode(record.master, query) };
 }
 
 function noCommonVolumeError({ source, target }: { source: string; target: string }): CoveyError {

@@ -25,7 +25,8 @@ export const deployRule = {
   /** Checks the repository that the code comes from. A new preview has that of its original. */
   within: (request: DeployRequest, caller: TenantCaller): void => {
     const app = caller.found[0] ?? caller.apps.find(({ name }) => name === request.trial?.of);
-    assertWithinLimits({ ...request, repo: app?.source ?? request.repo }, caller);
+    const repo = request.trial?.upload ? namedAppSource(request.trial.of).repo : app?.source;
+    assertWithinLimits({ ...request, repo: repo ?? request.repo }, caller);
   },
 };
 

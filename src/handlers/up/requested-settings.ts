@@ -61,7 +61,7 @@ function assertChangeable(
     });
   if (trial && source)
     throw new CoveyError('refused', `The source of ${app} cannot change, because it is a preview.`, {
-      hint: `Run \`covey app preview ${trial.of} BRANCH\` to preview another branch.`,
+      hint: `Run \`covey app preview ${trial.of} BRANCH\` to preview another branch, or \`covey app preview ${trial.of} DIR\` for a directory.`,
     });
 }
 

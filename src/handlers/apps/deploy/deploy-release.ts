@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../../app/identity.ts';
+import { previewCodeSourceOf } from '../../../app/preview.ts';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
 import { gitSourceOf, releaseSettingsOf } from '../../../app/settings/settings.ts';
 import { assertNotImporting } from '../../../app/stopped.ts';
@@ -22,6 +23,7 @@ import { prepareFailover } from './failover.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { gatherFromCluster, type PlannedRelease, planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
+import { withPrefixedNewHosts } from './preview.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
 import type {
   AdmittedDeploy,
@@ -107,6 +109,8 @@ async function prepareDeploy(
   const first = await fetchRelease(deps, requested);
   fetched.onCommit(first.commit);
   let release = await inspect(first);
+  const renamed = withPrefixedNewHosts(requested, release.record);
+  if (renamed) release = await inspect(await fetchRelease(deps, renamed));
   const nodes = await reconsiderNodes(deps, release);
   if (nodes?.master === spec.master)
     release = await admitRelease(deps, { ...release, spec: { ...spec, ...nodes } });
@@ -148,7 +152,9 @@ export async function resolveDeployRequest(
     domains: existing?.record.domains,
     protection: spec.protection ?? existing?.record.protection,
   });
-  const source = gitSourceOf({ repo_url: repoUrl, branch, settings });
+  const preview = spec.preview ?? existing?.record.trial;
+  const source =
+    previewCodeSourceOf(preview, settings) ?? gitSourceOf({ repo_url: repoUrl, branch, settings });
   // A later upload may have failed to deploy, so an uploaded app has no "newest" commit.
   const uploaded = settings?.source?.kind === 'upload' ? settings.source.commit : '';
   // A dry run gets its own directory, because the running release may have the same request ID.
@@ -175,7 +181,7 @@ export async function resolveDeployRequest(
       ...source,
       commit: spec.commit || uploaded,
       from: '',
-      hosts: (spec.preview ?? existing?.record.trial)?.hosts,
+      hosts: preview?.hosts,
       ...(releaseSettings && {
         settings: { ...releaseSettings, ...(spec.acceptDefaults && { acceptDefaults: true }) },
       }),

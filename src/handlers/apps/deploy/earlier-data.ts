@@ -66,7 +66,8 @@ async function findLastStates(
 }
 
 function earlierDataWarnings(input: DeployInput, states: readonly LastState[], dryRun: boolean): Problem[] {
-  const { identity, record, data, target } = input;
+  const { identity, record, data, target, copyOf } = input;
+  if (copyOf) return [];
   // A rollback has its own warning, and an import or a restore brings its own data.
   if (!appModelOf(record).inspectsData || record.importing || target || data.from !== 'volumes') return [];
   // A copy has newer data than any snapshot.

@@ -1,17 +1,10 @@
 import { withoutUrlCredentials } from '../../../access/repositories.ts';
 import { type Identity, nameInAddress } from '../../../app/identity.ts';
-import { describePreview } from '../../../app/preview.ts';
 import { goalAfterSlaveChoice } from '../../../app/protection-goal.ts';
-import type { NamedRecord } from '../../../app/record.ts';
-import type { AppSettings } from '../../../app/settings/settings.ts';
-import { PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import {
-  type AppRecords,
-  appNotFoundError,
   assertRecordReadable,
   type ExistingRecord,
-  findApp,
   loadRecord,
   loadRecords,
 } from '../../../cluster/records.ts';
@@ -23,7 +16,6 @@ import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { AppImage__Output as AppImage } from '../../../generated/covey/v1/AppImage.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
-import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
 import { assertBranch, assertRepo } from '../../../git/names.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
@@ -31,15 +23,14 @@ import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import { queryAppImages } from '../../images/index.ts';
-import { previewProtection } from '../../routes/index.ts';
-import { createAppVariables } from '../../secrets/index.ts';
 import { resolveAppIdentity } from '../../tenants/index.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { changeReplica } from '../replica/change.ts';
 import { involvesOlderPeer, replicaChangeOfDeploy } from '../replica/requested.ts';
 import { deployRelease } from './deploy-release.ts';
 import { failoverRequestFields } from './failover.ts';
-import type { DeployDeps, ReleaseSpec } from './stages.ts';
+import { previewDataSourceOf, resolvePreview } from './preview.ts';
+import type { DeployDeps } from './stages.ts';
 
 /**
  * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can
@@ -83,7 +74,15 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         !request.master && !request.slave && !request.noSlave && !update && !fromReplica;
       const isUpdate = newest && request.sameCommit && hasNoOtherChange;
       const failover = fromReplica && failoverRequestFields(app, records);
-      const operationRequest = { ...baseRequest, app, kind: 'deploy', ...failover, isUpdate } as const;
+      const source = previewDataSourceOf(request, { records, identity, tenant: call.caller.tenant });
+      const operationRequest = {
+        ...baseRequest,
+        app,
+        kind: 'deploy',
+        ...failover,
+        ...source,
+        isUpdate,
+      } as const;
       await runOperation(deps, operationRequest, async (operation) => {
         // The app's source may have changed while the request waited for the lock.
         const current = await loadRecords(deps.kv, operation.signal);
@@ -118,42 +117,6 @@ function assertCreatable({ name, repoUrl }: Identity): void {
   throw new CoveyError('not-found', `There is no app ${name}, and ${repoUrl} is not a git repository.`, {
     hint: 'Create the app with `covey up`.',
   });
-}
-
-/**
- * Describes a preview, and gives a new one the settings of its original. A tenant may only preview
- * their own apps. Errors: `not-found`, and those of `describePreview`.
- */
-async function resolvePreview(
-  deps: DeployDeps,
-  requested: PreviewRequest,
-  options: {
-    records: AppRecords;
-    identity: Identity;
-    existing: ExistingRecord | undefined;
-    operation: AppOperation;
-    by: string;
-  },
-): Promise<Pick<ReleaseSpec, 'preview' | 'settings' | 'protection'>> {
-  const { records, identity, existing, operation, by } = options;
-  const { tenant } = operation;
-  const source = findApp(records, requested.of);
-  if (tenant && source.record.owner !== tenant.name) throw appNotFoundError(requested.of);
-  const labels = records.readable.flatMap(({ record: { trial } }) =>
-    trial?.of === source.name ? [trial.label] : [],
-  );
-  const preview = describePreview(
-    { ...source, labels },
-    { ...identity, record: existing?.record },
-    requested,
-    Date.now(),
-  );
-  const protection = await previewProtection(operation, requested, { original: source, existing });
-  // An existing preview keeps its settings, because they name its own variables and data paths.
-  if (existing) return { preview, protection };
-  const { branch } = identity;
-  const settings = await inheritedSettings(deps, operation, { original: source, branch, by });
-  return { preview, protection, settings };
 }
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */
@@ -192,42 +155,6 @@ function runningCommit(
         : 'Deploy the app once without `--same-commit`, which records the commit.',
     },
   );
-}
-
-/**
- * Returns the settings of a new preview: those of its original with the other branch, or undefined
- * if the original has none. It gets only the variables that are meant for previews. The others could
- * give an unreviewed branch the credentials of production systems.
- */
-async function inheritedSettings(
-  deps: Pick<DeployDeps, 'kv' | 'vault'>,
-  { app, signal, emit }: AppOperation,
-  { original: { name, record }, branch, by }: { original: NamedRecord; branch: string; by: string },
-): Promise<AppSettings | undefined> {
-  if (!record.settings) return undefined;
-  const { variables: current, source, ...others } = record.settings;
-  const variables = await createAppVariables(deps).copyForPreview(
-    { app: name, owner: record.owner },
-    current,
-    { app, owner: record.owner },
-    by,
-    signal,
-  );
-  const withheld = [...new Set(current?.names.map((each) => each.name))].filter(
-    (each) => !each.startsWith(PREVIEW_VARIABLE_PREFIX) && !variables?.names.some((own) => own.name === each),
-  );
-  if (withheld.length > 0) {
-    const warning = createWarning('variable-unset', {
-      message: `A preview does not get these variables of ${name}: ${withheld.join(', ')}.`,
-      fix: `Set a value for new previews with \`covey env set ${name} ${PREVIEW_VARIABLE_PREFIX}NAME=VALUE\`. A copy of the app's database needs the app's password.`,
-    });
-    emit(warningProgress(app, warning));
-  }
-  return {
-    ...others,
-    ...(source?.kind === 'git' && { source: { ...source, branch } }),
-    ...(variables && { variables }),
-  };
 }
 
 /** Timeout for querying an app's registries. It is long because the update needs them anyway. */

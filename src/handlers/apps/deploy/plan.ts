@@ -87,6 +87,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     protectedVolumes: deploy.protectedVolumes,
     jointlyWritten: deploy.jointlyWritten,
     data: deploy.data,
+    copyOf: spec.copyOf,
     releases: deploy.releases,
     oldSurvey: deploy.oldSurvey,
     survey,

@@ -36,7 +36,7 @@ export interface LockedAppState {
 }
 
 /** The release to deploy, its nodes, and the source of its images and data. */
-export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'data' | 'update'> {
+export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'data' | 'copyOf' | 'update'> {
   identity: Identity;
   /** Empty for the newest commit of the branch. */
   commit: string;

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { normaliseRepo } from '../../../app/identity.ts';
 import { isPreviewObsolete } from '../../../app/merge-requests.ts';
+import { previewCodeOf } from '../../../app/preview.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { gitSourceOf } from '../../../app/settings/settings.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
@@ -50,6 +51,7 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
         },
       );
     return (
+      previewCodeOf(record) === 'branch' &&
       original !== undefined &&
       original.settings?.source?.kind !== 'upload' &&
       (await branchExists(gitSourceOf(record))) === false &&

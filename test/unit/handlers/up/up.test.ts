@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { identify } from '../../../../src/app/identity.ts';
-import { BASE_DOMAIN_KEY, USER_PREFIX } from '../../../../src/app/keys.ts';
+import { BASE_DOMAIN_KEY, lockKey, USER_PREFIX } from '../../../../src/app/keys.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../../../src/app/settings/change.ts';
 import { defaultHostFor } from '../../../../src/cluster/base-domain.ts';
 import { importedImageName } from '../../../../src/docker/images/image-name.ts';
@@ -52,11 +52,13 @@ interface ClusterOptions {
   network?: { name: string; on: string[] };
   /** The summary in the release's model. */
   summary?: object;
+  /** The keys of the release's replicated volumes. */
+  volumes?: string[];
 }
 
 /** Returns three fake nodes with the given records, and the steps that ran on them. */
 function createCluster(records: Record<string, object>, options: ClusterOptions = {}) {
-  const { older = [], unknown = [], down = [], leftovers = {}, network } = options;
+  const { older = [], unknown = [], down = [], leftovers = {}, network, volumes = [] } = options;
   const kv = fakeKv();
   for (const [name, record] of Object.entries(records)) kv.write(`app/${name}`, JSON.stringify(record));
   const names = ['n1', 'n2', 'n3'];
@@ -86,6 +88,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     const config = {
       services: { web: { image: 'web', ...(network && { networks: { shared: null } }) } },
       networks: { shared: { name: network?.name, external: true } },
+      volumes: Object.fromEntries(volumes.map((key) => [key, { name: `${project}_${key}`, driver: 'ours' }])),
       ...(options.summary && { 'x-covey-summary': options.summary }),
     };
     const source = {
@@ -94,6 +97,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
       commit,
       driver: 'ours',
       hasUpdateScript: true,
+      hasPostMigrateScript: true,
       isOld: false,
       nodes: [],
     };
@@ -114,7 +118,10 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
       names.map((name) => ({ name, address: '10.0.0.1', state: down.includes(name) ? 'failed' : 'alive' })),
     memory: { nodes: () => names.map((name) => ({ name, reachable: !down.includes(name), load })) },
     performerFor: () => ({ run, undo: async () => undefined }),
-    peer: fakePeers({ ProjectNames: async (node) => ({ names: leftovers[node] ?? [] }) }),
+    peer: fakePeers({
+      Snapshots: async () => ({}),
+      ProjectNames: async (node) => ({ names: leftovers[node] ?? [] }),
+    }),
     faults: { reach: async () => undefined },
     timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
@@ -409,7 +416,82 @@ describe('Deploy', () => {
     });
   });
 
-  test("rejects a preview of an upload, and of the original's own branch", async () => {
+  describe('with an upload', () => {
+    const uploaded = { ...shop, settings: changeSettings(shop.settings, { source: { upload: RUNNING } }) };
+    const trial = { ...preview.trial, upload: UPLOADED, copyData: true };
+    const request = { ...preview, trial };
+    const NAME = identify(shop.repo_url, 'cart').name;
+    const existing = {
+      ...uploaded,
+      branch: 'cart',
+      trial: { of: 'shop', label: 'cart', hosts: {}, until: 0 },
+    };
+
+    test.each([
+      ['an uploaded app', uploaded],
+      ['an app from git', shop],
+    ])("previews the original's upload for %s, without its variables", async (_, original) => {
+      const cluster = createCluster({ shop: original });
+      await cluster.deploy(request);
+      expect(cluster.fetched()).toMatchObject({ repo: shop.repo_url, branch: 'covey-up', commit: UPLOADED });
+      expect(cluster.fetched()?.settings?.settings.source).toEqual({ kind: 'upload', commit: UPLOADED });
+      expect(cluster.fetched()?.settings?.settings.variables).toBeUndefined();
+    });
+
+    test('copies the data, unlocks the original and runs post_migrate.sh before the first start', async () => {
+      const cluster = createCluster({ shop: uploaded }, { volumes: ['data'] });
+      const steps = (await cluster.deploy(request)).flatMap(({ plan }) => plan?.steps ?? []);
+      const expected = [
+        'take a snapshot of each volume of shop',
+        'send the snapshots to n3',
+        'copy the volumes of shop',
+        'release the lock on shop',
+        'run post_migrate.sh',
+        'start the containers',
+      ];
+      expect(steps.map(({ title = '' }) => title).filter((each) => expected.includes(each))).toEqual(
+        expected,
+      );
+      expect(cluster.locked).toEqual([lockKey('shop'), lockKey(NAME)]);
+    });
+
+    test('updates an existing preview, which keeps its data and its own variables', async () => {
+      const cluster = createCluster({ shop: uploaded, [NAME]: { ...existing, master: 'n3', slave: null } });
+      const steps = (await cluster.deploy(request)).flatMap(({ plan }) => plan?.steps ?? []);
+      expect(cluster.fetched()).toMatchObject({ commit: UPLOADED, settings: { settings: { variables } } });
+      expect(steps.map(({ title }) => title)).not.toContain('run post_migrate.sh');
+    });
+
+    test('prefixes a host that the original does not have yet', async () => {
+      const cluster = createCluster({ shop: uploaded });
+      await cluster.deploy(request);
+      expect(cluster.steps.findLast(({ action }) => action.kind === 'fetch')?.action).toMatchObject({
+        hosts: { 'new.example.com': 'cart.new.example.com' },
+      });
+    });
+
+    test.each<[string, Record<string, object>, object, string]>([
+      [
+        'an app without settings',
+        { [BLOG]: blog },
+        { repo: blog.repo_url, trial: { ...trial, of: BLOG } },
+        'has no settings',
+      ],
+      [
+        'the preview of a branch',
+        { shop, [NAME]: { ...existing, settings: shop.settings } },
+        {},
+        'is the preview of a branch',
+      ],
+      ["the original's own name", { shop }, { branch: 'covey-up' }, 'is not another branch'],
+    ])('rejects %s before it locks an app', async (_, records, fields, message) => {
+      const cluster = createCluster(records);
+      await expect(cluster.deploy({ ...request, ...fields })).rejects.toThrow(message);
+      expect(cluster.locked).toEqual([]);
+    });
+  });
+
+  test("rejects the preview of a branch of an upload, and of the original's own branch", async () => {
     const uploaded = { ...shop, settings: changeSettings(undefined, { source: upload }) };
     await expect(createCluster({ shop: uploaded }).deploy(preview)).rejects.toThrow('has no branches');
     await expect(createCluster({ shop }).deploy({ ...preview, branch: 'main' })).rejects.toThrow(

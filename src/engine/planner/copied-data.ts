@@ -1,0 +1,48 @@
+// The data of a new preview that starts on a copy of its original's volumes.
+import { type CommonVolumes, commonVolumes } from '../../app/definition/common-volumes.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import type { PlanBuilder } from '../plan.ts';
+import type { DeployInput } from './deploy-input.ts';
+import { addSourceTransfer } from './migrate.ts';
+
+/** Returns the volumes that the deploy copies from another app, and those that it cannot copy. */
+export const copiedVolumesOf = ({ copyOf, release }: DeployInput): CommonVolumes | undefined =>
+  copyOf && commonVolumes(copyOf.release, release);
+
+/** Adds the steps that create the new app's volumes from snapshots of the original, and unlock it. */
+export function addDataCopy(steps: PlanBuilder, input: DeployInput): void {
+  const { copyOf: source, identity, record, survey } = input;
+  if (!source) return;
+  const { master } = record;
+  const pairs = copiedVolumesOf(input)?.pairs ?? [];
+  if (pairs.length > 0) {
+    const volumes = pairs.map((pair) => pair.source);
+    const { from, passing } = addSourceTransfer(steps, { source, volumes, to: master });
+    steps.add(master, `copy the volumes of ${source.name}`, {
+      kind: 'restore',
+      project: identity.project,
+      snapshots: {},
+      kept: {},
+      from: '',
+      present: pairs.map(({ target }) => target).filter((volume) => survey.volumes.includes(volume)),
+      of: { from, volumes: Object.fromEntries(pairs.map((pair) => [pair.target, pair.source])) },
+    });
+    if (passing)
+      steps.add(master, `remove the received snapshots of ${source.name}`, {
+        kind: 'drop',
+        snapshots: {},
+        from,
+      });
+  }
+  steps.add(master, `release the lock on ${source.name}`, { kind: 'unlock', app: source.name });
+}
+
+export function copiedDataWarnings(input: DeployInput): Problem[] {
+  return (copiedVolumesOf(input)?.nonmigrable ?? []).map((volume) =>
+    createWarning('volume-skipped', {
+      volume,
+      message: `Volume ${volume} gets no copy of the data: it is labeled as not migrable.`,
+    }),
+  );
+}
