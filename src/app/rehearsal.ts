@@ -3,10 +3,12 @@ import { z } from 'zod';
 import { originsSchema } from './origins.ts';
 import { appSettingsSchema } from './settings/settings.ts';
 
-/** The value of `covey/rehearsals/APP`. */
+/** The value of `covey/rehearsals/APP`. Until a rehearsal has passed, the key contains only its `id`. */
 export const rehearsedReleaseSchema = z.looseObject({
   /** The ID of the request that ran the rehearsal. */
   id: z.string(),
+  /** The name of the user or token that requested it. */
+  by: z.string(),
   /** The deploy ID of the release whose data was copied. */
   replaces: z.string(),
   commit: z.string(),

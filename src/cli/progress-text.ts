@@ -118,6 +118,7 @@ export function outcomeLines(
   const changed = changedServicesOf(plan);
   const lines = [`${formatElapsedPrefix(elapsed)} ${outcome.app}: done`];
   if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
+  if (outcome.rehearsal) return [...lines, ...rehearsalLines(outcome.rehearsal)];
   if (outcome.wait) lines.push(sanitizeLine(waitText(outcome.wait)));
   else if (changed.some(({ startFirst }) => startFirst)) lines.push('No requests were held.');
   if (outcome.wait?.fix) lines.push(`    fix: ${sanitizeLine(outcome.wait.fix)}`);
@@ -133,6 +134,13 @@ export function outcomeLines(
   }
   return [...lines, ...savedDataLines(outcome)];
 }
+
+const rehearsalLines = ({ node, found, waitMs }: NonNullable<Outcome['rehearsal']>): string[] => [
+  sanitizeLine(`The release works on ${node}: ${found}.`),
+  waitMs > 0
+    ? `A deploy would make clients wait for about ${formatElapsed(Math.max(waitMs, 1_000))}.`
+    : 'A deploy would hold no requests.',
+];
 
 /** The ID of a backup is abbreviated as in `covey backup list`. Its snapshots are only a means to create it. */
 function savedDataLines({ backup, snapshots }: Outcome): string[] {

@@ -60,7 +60,9 @@ export async function showOperationProgress(
     }
   } catch (thrown) {
     printer.showFailure?.();
-    throw hasStartedContainers && result.plan ? withFailedLogsHint(thrown, result.plan) : thrown;
+    // The logs of an isolated copy are not saved. Its error quotes them.
+    const isCopy = result.plan?.steps.some(({ id }) => id.startsWith('ask@'));
+    throw hasStartedContainers && result.plan && !isCopy ? withFailedLogsHint(thrown, result.plan) : thrown;
   } finally {
     printer.close?.();
   }

@@ -21,6 +21,7 @@ export const ERROR_REASONS = [
   'unprotected-writes',
   'data-risk',
   'copy-incomplete',
+  'rehearsal-failed',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

@@ -98,6 +98,9 @@ export const WARNING_REASONS = {
     'apps-separated',
   ],
   release: [
+    'rehearsal-on-master',
+    'rehearsal-lacks-data',
+    'rehearsal-exceeds-hold',
     'build-skipped',
     'image-not-updated',
     'images-rebuilt',

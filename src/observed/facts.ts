@@ -34,6 +34,9 @@ export const DATA_FILES_CAPABILITY = 'data-files';
 /** The peer confirms the leases of masters, its failovers respect that, and it accepts handovers. */
 export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
 
+/** The peer stages and runs rehearsals. */
+export const REHEARSAL_CAPABILITY = 'rehearsal';
+
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),

@@ -52,10 +52,10 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const disks = await disksFeature(core);
   const images = imagesFeature(core, access, tenants, volumes, releases, disks);
   const reconciler = createReconciler(core, releases, images);
-  const apps = appsFeature(core, operations, secrets, volumes, releases, images, reconciler);
+  const containers = containersFeature(core, secrets, releases, images);
+  const apps = appsFeature(core, operations, secrets, volumes, releases, images, containers, reconciler);
   const sites = sitesFeature(core, ingress);
   const up = upFeature(core, operations, secrets, releases, sites);
-  const containers = containersFeature(core, secrets, releases, images);
   const backups = backupsFeature(core, secrets, volumes, containers, images, certificates, config);
   const doctor = doctorFeature(core, releases, certificates);
   const failover = failoverFeature(core, secrets, reconciler, containers, apps, volumes);

@@ -26,6 +26,7 @@ const containerSchema = z.object({
 export interface ServiceEdit {
   environment?: Record<string, string>;
   command?: string;
+  image?: string;
 }
 
 export interface RunningContainer {

@@ -1,4 +1,10 @@
-import { CRON_PREFIX, FAILOVER_TEST_PREFIX, FOLLOW_PREFIX, MAINTENANCE_PREFIX } from '../../src/app/keys.ts';
+import {
+  CRON_PREFIX,
+  FAILOVER_TEST_PREFIX,
+  FOLLOW_PREFIX,
+  MAINTENANCE_PREFIX,
+  REHEARSAL_PREFIX,
+} from '../../src/app/keys.ts';
 import type { BackupDeps } from '../../src/handlers/backups/catalog.ts';
 import type { followHandler } from '../../src/handlers/follow/follow.ts';
 import type { Membership } from '../../src/handlers/nodes/membership.ts';
@@ -8,7 +14,13 @@ import { createLogger } from '../../src/lib/logger.ts';
 import { fakeMemory } from './memory.ts';
 
 /** The features' per-app keys, as a peer passes them to the engine. */
-export const APP_KEY_PREFIXES = [MAINTENANCE_PREFIX, CRON_PREFIX, FOLLOW_PREFIX, FAILOVER_TEST_PREFIX];
+export const APP_KEY_PREFIXES = [
+  MAINTENANCE_PREFIX,
+  CRON_PREFIX,
+  FOLLOW_PREFIX,
+  FAILOVER_TEST_PREFIX,
+  REHEARSAL_PREFIX,
+];
 
 /** The dependencies of all handlers, so that one fake can be passed to several of them. */
 export type TestContext = BackupDeps &

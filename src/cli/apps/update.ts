@@ -6,6 +6,7 @@ import { findDeployedApp } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
 import type { CliSession } from '../session.ts';
+import { addRehearsalFlags, type RehearsalFlags, rehearseAndConfirm } from './rehearsal.ts';
 
 const help = `
 Deploys the running commit again. covey pulls the newest images and rebuilds the
@@ -14,21 +15,27 @@ change. If the app fails to start, the update is undone.
 
 Examples:
   covey app outdated shop
-  covey app update shop`;
+  covey app update shop
+  covey app update shop --rehearse`;
 
 export function updateCommand(): Command {
-  return new Command('update')
+  const command = new Command('update')
     .description('redeploy an app with the newest images')
-    .argument('<app>', APP_HELP)
+    .argument('<app>', APP_HELP);
+  return addRehearsalFlags(command)
+    .option('-y, --yes', 'deploy without asking for confirmation')
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
-    .action(async (name: string, options: DeployRequest & ConfirmationOptions, command: Command) => {
+    .action(async (name: string, options: DeployRequest & ConfirmationOptions & RehearsalFlags) => {
       const request = async (session: CliSession) => {
         const { repo, branch } = await findDeployedApp(name, session);
         const source = { repo, branch, sameCommit: true, newestImages: true };
-        return { ...options, ...source, requestId: options.requestId || randomUUID() };
+        const update = { ...options, ...source, requestId: options.requestId || randomUUID() };
+        if (!options.rehearse) return update;
+        const tested = await rehearseAndConfirm(session, clusterMethods.Deploy, update, options);
+        return tested && { ...update, ...tested };
       };
       await runOperationCommand(command, clusterMethods.Deploy, request, options);
     });

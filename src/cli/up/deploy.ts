@@ -10,6 +10,7 @@ import { hasReason, readProgressWarning, readWarnings, warningProgress } from '.
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { failoverLines } from '../apps/failover-text.ts';
+import { type RehearsalFlags, rehearseAndConfirm } from '../apps/rehearsal.ts';
 import { FailedStartError } from '../containers/failed-start-hint.ts';
 import { discardsWrites } from '../discard-writes.ts';
 import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } from '../operate.ts';
@@ -22,7 +23,7 @@ import { createWarningPrinter } from '../warning-text.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
 import { alignedSection, summaryLines } from './summary-text.ts';
 
-export interface UpOperationFlags extends ConfirmationOptions {
+export interface UpOperationFlags extends ConfirmationOptions, RehearsalFlags {
   wait?: boolean;
   requestId?: string;
   /** False with `--no-start`. */
@@ -52,6 +53,12 @@ export async function deployWithSettings(
   options: UpDeployOptions,
 ): Promise<boolean> {
   const { stored, yes, plan, planned, start } = options;
+  if (options.rehearse) {
+    const request = { ...changes, acceptDefaults: yes ?? false, wait: options.wait ?? false };
+    const tested = await rehearseAndConfirm(session, clusterMethods.Up, request, options);
+    if (tested === undefined) return false;
+    return await deployWithSettings(session, { ...changes, ...tested }, { ...options, rehearse: false });
+  }
   // A dry run would delay every redeploy by a second, although few of them need a confirmation.
   if (stored?.canRefuseDataRisks && !yes && !plan && !planned && start !== false) {
     try {

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { addRehearsalFlags } from '../apps/rehearsal.ts';
 import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
 import { addProtectionFlags, addSettingsFlags } from './flags.ts';
@@ -23,6 +24,7 @@ the app is running, covey asks before it stops it.
 Examples:
   covey up --domain shop.example.com
   covey up
+  covey up --rehearse
   covey up --name staging --domain staging.example.com=web:8000 --generate DB_PASSWORD
   covey up https://git.example.com/shop.git --branch main --path deploy --yes`;
 
@@ -42,6 +44,7 @@ export function upCommand(): Command {
     .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')
     .option('--no-start', 'leave the app stopped, or stop it, so that setup commands can run first');
+  addRehearsalFlags(command, ['update', 'start']);
   return addUpOperationFlags(command)
     .addHelpText('after', help)
     .action(async (source: string | undefined, flags: UpFlags) => {

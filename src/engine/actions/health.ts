@@ -310,7 +310,7 @@ interface ReadinessTarget {
 }
 
 /** Exit status 0 is a failure only if a site needs the container. */
-function hasFailed(container: Container, sites: readonly Upstream[]): boolean {
+export function hasFailed(container: Container, sites: readonly Upstream[]): boolean {
   const { state, exitCode } = container;
   return hasExited(container) && (exitCode !== 0 || state === 'dead' || sitesOf(container, sites).length > 0);
 }
@@ -368,7 +368,7 @@ const namesOf = (waiting: readonly PendingContainer[]): string =>
 const hasExited = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
 
 /** Returns the error for a failed container. `isAsked` is true if a site sends requests to it. */
-async function containerFailedError(
+export async function containerFailedError(
   engine: Pick<Engine, 'logs'>,
   container: Container,
   { isAsked, signal }: { isAsked: boolean; signal: AbortSignal },

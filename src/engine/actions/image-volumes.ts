@@ -9,7 +9,7 @@ import { optionalBuildsOf } from '../../app/settings/prebuilt-images.ts';
 import { appSettingsSchema } from '../../app/settings/settings.ts';
 import { unpinRelease } from '../../docker/compose/release-files.ts';
 import { readReleaseSettings, writeReleaseSettings } from '../../docker/compose/release-settings.ts';
-import { retainedImageName } from '../../docker/images/image-name.ts';
+import { retainedImageName, splitImageName } from '../../docker/images/image-name.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { imageIdsSchema } from '../results.ts';
@@ -45,6 +45,8 @@ export const imageVolumesStep = defineNodeStep({
     policy: pullPolicySchema.optional(),
     /** Service -> the tag of the image that an import has sent. It is neither built nor pulled. */
     imported: z.record(z.string(), z.string()).optional(),
+    /** Service -> the name of its image with another tag, which is used instead. */
+    otherTags: z.record(z.string(), z.string()).optional(),
     /** The tenant who owns the app. */
     owner: z.string().optional(),
   }),
@@ -72,6 +74,10 @@ export const imageVolumesStep = defineNodeStep({
     for (const [service, name] of Object.entries(action.imported ?? {}))
       if (Object.hasOwn(declared, service))
         reused[service] = await importedImageId(deps, service, name, signal);
+    for (const [service, name] of Object.entries(action.otherTags ?? {})) {
+      assertOtherTag(service, Object.hasOwn(declared, service) ? declared[service] : undefined, name);
+      reused[service] = await pullOtherTag(deps, name, owner, signal);
+    }
     const needed = Object.entries(declared).filter(([service]) => !Object.hasOwn(reused, service));
     const facts = { app: release.app, folder, project, tenant: owner, declared: Object.fromEntries(needed) };
     const builds = { optionalBuilds: optionalBuildsOf(model), prebuilt: previous ?? [] };
@@ -120,5 +126,34 @@ async function importedImageId(
   if (id !== undefined) return id;
   throw new CoveyError('not-found', `${node} has not received the imported image of service ${service}.`, {
     hint: 'Run the same `covey app import` again, which sends the image.',
+  });
+}
+
+/** The policies have only admitted the repository in the compose file. Errors: `invalid`. */
+function assertOtherTag(
+  service: string,
+  declared: { name: string; isBuilt: boolean } | undefined,
+  name: string,
+): void {
+  const repositoryOf = (image: string) => splitImageName(image.replace(/@.*$/, '')).repo;
+  const isTag = /^\w[\w.-]{0,127}$/.test(splitImageName(name).tag);
+  if (declared && !declared.isBuilt && isTag && repositoryOf(declared.name) === repositoryOf(name)) return;
+  throw new CoveyError('invalid', `${name} is not another tag of the image of service ${service}.`, {
+    hint: 'To test another image or base image, change the project and run `covey up --rehearse` in it.',
+  });
+}
+
+/** Returns the image's ID. */
+async function pullOtherTag(
+  { engine, registry, trackPull = (_names, pull) => pull() }: BuildDeps,
+  name: string,
+  owner: string | undefined,
+  signal: AbortSignal,
+): Promise<string> {
+  await trackPull([name], () => registry.pull(name, owner, signal), signal);
+  const id = await engine.imageId(name, { signal });
+  if (id !== undefined) return id;
+  throw new CoveyError('not-found', `Image ${name} was removed just after it was pulled.`, {
+    hint: 'Try again.',
   });
 }

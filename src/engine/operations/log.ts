@@ -57,12 +57,13 @@ export function openOperationLog(
   // peers.
   const historyKind = isUpdate ? 'update' : kind;
   const eventKind = isTakeover ? 'takeover' : historyKind;
+  const isReported = !dryRun && !request.isRehearsal;
   const notify = (event: Pick<OperationEvent, 'kind' | 'phase' | 'durationMs' | 'error'>) => {
-    if (!dryRun) observer.operation({ app, requestId, by, ...event });
+    if (isReported) observer.operation({ app, requestId, by, ...event });
   };
   notify({ kind: eventKind, phase: 'started' });
   let draft: OperationDraft = {
-    operation: historyKind,
+    operation: request.isRehearsal ? 'rehearse' : historyKind,
     by,
     begun,
     ...(isTakeover && { takeover: true }),
@@ -105,7 +106,7 @@ export function openOperationLog(
       // An operation with neither a plan nor an error repeats a request ID that is in the history
       // already.
       const belongsInHistory =
-        !dryRun && !isAutomaticOperation(kind) && !isQuestion && (isPlanned || failure !== undefined);
+        isReported && !isAutomaticOperation(kind) && !isQuestion && (isPlanned || failure !== undefined);
       const ended: PastOperation = {
         ...draft,
         id: requestId,

@@ -41,6 +41,8 @@ export interface OperationRequest {
   isTakeover?: boolean;
   /** A deploy of the running commit, to get newer images. */
   isUpdate?: boolean;
+  /** The operation only prepares a rehearsal, whose result is recorded after the lock is released. */
+  isRehearsal?: boolean;
   signal: AbortSignal;
   emit: EmitProgress;
 }

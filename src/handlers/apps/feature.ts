@@ -1,3 +1,4 @@
+import { REHEARSAL_PREFIX } from '../../app/keys.ts';
 import { recordOf } from '../../cluster/view.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
 import { createMountAccess } from '../../docker/mount-access.ts';
@@ -12,6 +13,7 @@ import {
 import { createPushedRepositories } from '../../git/pushed-repositories.ts';
 import { poll } from '../../lib/retry.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { ContainersFeature } from '../containers/index.ts';
 import { createPortSource, listHostListeners } from '../doctor/index.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ImagesFeature } from '../images/index.ts';
@@ -29,6 +31,7 @@ import { startHandler } from './lifecycle/start.ts';
 import { stopHandler } from './lifecycle/stop.ts';
 import { migrateHandler } from './migrate.ts';
 import { reconcileRegistrations } from './registrations.ts';
+import { rehearseReleaseHandler } from './rehearsal/copy-handler.ts';
 import { renameHandler } from './rename/rename-handler.ts';
 import { createSecretRenaming } from './rename/secrets.ts';
 import { rollbackHandler } from './rollback.ts';
@@ -41,7 +44,7 @@ import { createReleaseNeedsReader, type ReadReleaseNeeds } from './standby/relea
 type PlannedCall = 'Deploy' | 'Destroy' | 'Migrate' | 'Rollback' | 'Stop' | 'Start' | 'Restart';
 
 export interface AppsFeature extends Feature {
-  handlers: { Cluster: Partial<RpcHandlers['Cluster']> & Pick<RpcHandlers['Cluster'], PlannedCall> };
+  handlers: NonNullable<Feature['handlers']> & { Cluster: Pick<RpcHandlers['Cluster'], PlannedCall> };
   readNeeds: ReadReleaseNeeds;
 }
 
@@ -53,6 +56,7 @@ export function appsFeature(
   { isShared }: VolumesFeature,
   { compose }: ReleasesFeature,
   { regainImage }: ImagesFeature,
+  { runCopy }: ContainersFeature,
   reconciler: { ready: Promise<void> },
 ): AppsFeature {
   const { config, consul, docker, store, proxies, watched, gossip, cluster, engine } = core;
@@ -86,6 +90,7 @@ export function appsFeature(
     proxiesIdle: proxies.idle,
     caddyRequests: proxies.requests,
   });
+  const mountAccess = createMountAccess({ socket: config.docker.socket });
   const bridge = createNodeEventBridge(core, reconciler);
   return {
     readNeeds,
@@ -102,6 +107,16 @@ export function appsFeature(
         Start: withProgressLog(startHandler(engine)),
         Restart: withProgressLog(restartHandler({ ...engine, vault })),
         ...bridge.handlers.Cluster,
+      },
+      Peer: {
+        RehearseRelease: rehearseReleaseHandler({
+          ...cluster,
+          store,
+          vault,
+          mountAccess,
+          runCopy,
+          holdMs: config.cutover.hold,
+        }),
       },
     },
     steps: [
@@ -130,13 +145,14 @@ export function appsFeature(
         registration,
         deployRoot,
         isShared,
-        mountAccess: createMountAccess({ socket: config.docker.socket }),
+        mountAccess,
         pushed: createPushedRepositories(config.deploy),
         secrets: createSecretRenaming(vault),
       }),
       { ...lifecycle, redactorOf: compose.redactor },
     ],
     problems: ({ apps }) => [unfinishedImportNotices(apps)],
+    appKeyPrefix: REHEARSAL_PREFIX,
     close: bridge.close,
     tasks: {
       ...bridge.tasks,

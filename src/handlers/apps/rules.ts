@@ -42,6 +42,8 @@ const DEPLOY_TOKEN_FIELDS: readonly (keyof DeployRequest)[] = [
   'requestId',
   'sameCommit',
   'newestImages',
+  'rehearsal',
+  'rehearsalId',
   'discardWrites',
 ];
 

@@ -2,5 +2,11 @@ export type { ContainersFeature } from './feature.ts';
 export type { CopyOptions, CopyResult, CopySource, RunCopy } from './isolated-copies/copy.ts';
 export { readCopyEvents, streamCopyEvents, withCopyProgress } from './isolated-copies/copy-progress.ts';
 export { createCopyScheduler } from './isolated-copies/copy-schedule.ts';
+export {
+  assertMemoryForCopy,
+  copyReleaseDirectory,
+  vaultSecretReader,
+} from './isolated-copies/local-source.ts';
+export { siteHeadersOf } from './isolated-copies/observe-copy.ts';
 export { countFiles, type FileTotals, formatProbedPage, probePage } from './isolated-copies/probes.ts';
 export { parseCallRequest } from './start-message.ts';

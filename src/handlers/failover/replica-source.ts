@@ -1,5 +1,5 @@
 import { mkdir, readdir } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { isEarlierData } from '../../app/lifetime.ts';
 import { deployDirectory, type NamedRecord } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
@@ -8,14 +8,13 @@ import { pinnedImagesOf } from '../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { findNewestSnapshots } from '../../engine/actions/survey.ts';
-import { runCommand } from '../../lib/command.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { deleteSubvolume, snapshotSubvolume } from '../../volumes/btrfs.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
-import type { CopySource } from '../containers/index.ts';
+import { type CopySource, copyReleaseDirectory, vaultSecretReader } from '../containers/index.ts';
 import type { Vault } from '../secrets/index.ts';
 
 export interface ReplicaSourceDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
@@ -45,7 +44,8 @@ export function replicaSource(deps: ReplicaSourceDeps, existing: NamedRecord): C
         'A real failover would probably have the same fault, unless the app needs the internet, another app or a host path to start. ' +
         'See docs/guides/failover.md, "Test a failover".',
     },
-    yieldsToApps: true,
+    // A failover, a move or a deploy brings an app up with these steps.
+    yieldsTo: ['adopt', 'start', 'beside'],
     async load({ directory, assertFreeSpace }, signal) {
       await assertFreeSpace(0);
       const summary = await cloneReplicas(deps, existing, join(directory, 'volumes'), signal);
@@ -56,11 +56,7 @@ export function replicaSource(deps: ReplicaSourceDeps, existing: NamedRecord): C
         // An app that is stopped as a whole is tested as it would run after `covey start`.
         stoppedServices: isAppStopped(record) ? [] : stoppedServicesOf(record),
         summary,
-        async readSecret(name) {
-          const id = { app, owner: record.owner, name };
-          const stored = await vault.find(id, signal);
-          return stored && vault.open(id, stored, signal);
-        },
+        readSecret: vaultSecretReader(vault, existing, signal),
       };
     },
     missingPathWarning: (path) =>
@@ -103,7 +99,7 @@ async function cloneReplicas(
   return `data last replicated ${formatDuration(Math.max(0, Date.now() - oldest))} before the test`;
 }
 
-/** Copies the release directory, because the containers may write to it. */
+/** Copies the running release. Errors: `not-found` if this node does not have it or its images. */
 async function copyRelease(
   { node, deployRoot, docker }: ReplicaSourceDeps,
   { name: app, record }: NamedRecord,
@@ -118,7 +114,5 @@ async function copyRelease(
   if (!(await pathExists(release))) throw missingError('the running release');
   for (const image of pinnedImagesOf(await readPinnedModel(release)) ?? [])
     if (!(await docker.imageId(image, { signal }))) throw missingError(`the image ${image}`);
-  await mkdir(into);
-  const args = ['--archive', '--reflink=auto', '--', release, join(into, basename(release))];
-  await runCommand('cp', args, { signal, timeoutMs: 0 });
+  await copyReleaseDirectory(release, into, signal);
 }

@@ -1,14 +1,16 @@
 import type { NamedRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { ifAvailable } from '../../cluster/memory.ts';
-import { currentReportOf } from '../../cluster/node-reports.ts';
-import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
-import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { type CopyOptions, type CopyResult, type RunCopy, streamCopyEvents } from '../containers/index.ts';
+import {
+  assertMemoryForCopy,
+  type CopyOptions,
+  type CopyResult,
+  type RunCopy,
+  streamCopyEvents,
+} from '../containers/index.ts';
 import { loadAppOwner } from '../tenants/index.ts';
 import { type ReplicaSourceDeps, replicaSource } from './replica-source.ts';
 import { type FailoverTestState, updateFailoverTest } from './test-state.ts';
@@ -44,9 +46,10 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
     const { signal } = options;
     let result: CopyResult;
     try {
-      assertFreeMemory(deps, existing.name);
+      const source = replicaSource(deps, existing);
+      assertMemoryForCopy(deps, source);
       const tenant = await loadAppOwner(deps, existing, undefined, signal);
-      result = await deps.runCopy({ ...replicaSource(deps, existing), tenant }, options);
+      result = await deps.runCopy({ ...source, tenant }, options);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       // A test that was cancelled or has yielded shows nothing about the replica.
@@ -82,17 +85,4 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
         testedApps.delete(name);
       }
     });
-}
-
-/** A copy that does not fit would make the node swap, which slows down the apps that it runs. */
-function assertFreeMemory({ node, memory }: TestReplicaDeps, app: string): void {
-  const nodes = ifAvailable(() => memory.nodes()) ?? [];
-  const needed = appSizes(nodes).get(app)?.memoryBytes ?? 0;
-  const load = currentReportOf(nodes, node)?.load;
-  if (!load || needed <= Number(load.memoryAvailableBytes)) return;
-  throw new CoveyError(
-    'refused',
-    `${node} does not have enough free memory for a failover test of ${app}, which uses ${formatSize(needed)}.`,
-    { hint: 'Free up memory on the node, or give the app another slave.' },
-  );
 }

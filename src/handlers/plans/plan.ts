@@ -34,6 +34,10 @@ function startDryRun(
 ): AsyncIterable<Progress> {
   const { deploy, destroy, snapshot, restore, clone, migrate, rollback, up } = request;
   const planOnly = true;
+  if (deploy?.rehearsal || up?.rehearsal)
+    throw new CoveyError('invalid', 'A rehearsal has no plan of its own.', {
+      hint: 'Send it to Deploy or Up, or omit the field `rehearsal`.',
+    });
   if (deploy) return operations.Deploy({ ...deploy, planOnly }, call);
   if (destroy) return operations.Destroy({ ...destroy, planOnly }, call);
   if (snapshot) return operations.Snapshot({ ...snapshot, planOnly }, call);

@@ -1,6 +1,7 @@
 import { NO_LIMITS, parseUser, type Tenant } from '../../access/people.ts';
 import { findIdentity, type Identity, identify, normaliseRepo } from '../../app/identity.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
+import type { NamedRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { quotaExceededError } from '../../app/tenant/resources.ts';
@@ -55,7 +56,7 @@ export function tenantOriginalOf(
  */
 export async function loadAppOwner(
   deps: Pick<ClusterContext, 'kv'>,
-  existing: ExistingRecord | undefined,
+  existing: NamedRecord | undefined,
   tenant: Tenant | undefined,
   signal: AbortSignal,
 ): Promise<AppOwner | undefined> {

@@ -75,6 +75,8 @@ const ALLOWED_FIELDS: readonly (keyof UpRequest)[] = [
   'acceptedUploadWarnings',
   'update',
   'forceRecreate',
+  'rehearsal',
+  'rehearsalId',
   'wait',
   'planOnly',
   'requestId',

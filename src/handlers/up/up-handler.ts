@@ -19,7 +19,7 @@ import {
 } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
-import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
+import type { AppOperation } from '../../engine/operations/operation.ts';
 import { assertMaster, liveMember } from '../../engine/operations/placement.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
@@ -32,7 +32,7 @@ import type { StreamHandler } from '../../rpc/handler.ts';
 import {
   changeReplica,
   type DeployDeps,
-  deployRelease,
+  deployOrRehearse,
   type ReleaseSpec,
   withDataFiles,
 } from '../apps/index.ts';
@@ -91,8 +91,11 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
           requestedGoal(request, current, isTooSmallForFailover(resolved.members));
         return changeReplica(deps, { ...baseRequest, app }, { master, slave, goalOf });
       }
-      await runOperation(deps, { ...baseRequest, app, kind: 'deploy' }, (operation) =>
-        deployRelease(deps, operation, async (locked) => {
+      await deployOrRehearse(deps, {
+        request: { ...baseRequest, app, kind: 'deploy' },
+        rehearsal: request.rehearsal,
+        rehearsalId: request.rehearsalId,
+        resolveSpec: async (locked, operation) => {
           // Resolve again only if the request has waited for the lock, or if the cluster has changed.
           const isCurrent =
             resolved &&
@@ -104,8 +107,8 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
             existing: locked.existing,
             by: baseRequest.by,
           });
-        }),
-      );
+        },
+      });
     });
 }
 
@@ -129,6 +132,7 @@ async function changesOnlyProtection(
 ): Promise<boolean> {
   if (request.requestId === record.replica_request_id) return true;
   if (request.protect.length > 0 || request.forceRecreate) return false;
+  if (request.rehearsal || request.rehearsalId) return false;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
   if (spec.stopped !== undefined) return false;
   const source = record.settings?.source;

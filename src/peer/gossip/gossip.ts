@@ -26,6 +26,7 @@ import {
   DATA_FILES_CAPABILITY,
   LEASE_CONFIRMATION_CAPABILITY,
   PROXY_TLS_CAPABILITY,
+  REHEARSAL_CAPABILITY,
 } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
@@ -88,6 +89,7 @@ export function createNodeGossip(deps: {
       PROXY_TLS_CAPABILITY,
       DATA_FILES_CAPABILITY,
       LEASE_CONFIRMATION_CAPABILITY,
+      REHEARSAL_CAPABILITY,
     ],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),

@@ -12,6 +12,8 @@ import { acceptsClients, type ProbeTarget, requestStatus } from './probes.ts';
 export const baselineSchema = z.object({
   /** The upstreams that responded with a status below 500, as `CONTAINER:PORT`. */
   serving: z.array(z.string()),
+  /** Only for a rehearsal: the status of each upstream for a request with the site's host, by the same keys. */
+  statuses: z.record(z.string(), z.number()).optional(),
   /** Service -> whether it accepted clients on its database port. */
   databases: z.record(z.string(), z.boolean()),
 });
@@ -51,34 +53,63 @@ const BASELINE_TIMEOUT_MS = 2_000;
 
 /** Measures how a running app behaves. The `hold` step runs it before any request is held. */
 export const baselineStep = defineNodeStep({
-  schema: z.object({ kind: z.literal('baseline'), project: z.string(), sites: z.array(upstreamSchema) }),
+  schema: z.object({
+    kind: z.literal('baseline'),
+    project: z.string(),
+    sites: z.array(upstreamSchema),
+    /** If set, `statuses` are measured with these headers. */
+    headers: z.record(z.string(), z.string()).optional(),
+  }),
   optional: true,
-  run: async ({ engine }: { engine: Engine }, { project, sites }, { signal }) => {
+  run: async ({ engine }: { engine: Engine }, { project, sites, headers }, { signal }) => {
     const containers = await engine.containers({ project, signal });
-    return { baseline: await measureBaseline(containers, { sites, network: CLUSTER_NETWORK }, signal) };
+    const target = { sites, network: CLUSTER_NETWORK };
+    const baseline = await measureBaseline(containers, target, signal);
+    const statuses = headers && (await requestUpstreams(containers, { ...target, headers }, signal));
+    return { baseline: { ...baseline, ...(statuses && { statuses }) } };
   },
   undo: null,
 });
 
+interface UpstreamRequests {
+  sites: readonly Upstream[];
+  network: string;
+  headers?: Readonly<Record<string, string>>;
+}
+
+const isRunningService = ({ state, oneOff }: Container): boolean => state === 'running' && !oneOff;
+
+/** Returns the status of each HTTP upstream that responds, by `upstreamKeyOf`. */
+export async function requestUpstreams(
+  containers: readonly Container[],
+  { sites, network, headers }: UpstreamRequests,
+  signal: AbortSignal,
+): Promise<Record<string, number>> {
+  const responses = containers.filter(isRunningService).flatMap((container) => {
+    const host = container.networks[proxyNetworkOf(container.networks, network)];
+    return sitesOf(container, sites).map(async (site) => {
+      const isHttp = host && (site.http || site.protocol);
+      const status = isHttp ? await requestStatus({ ...site, host }, signal, headers) : undefined;
+      return status === undefined ? [] : [[upstreamKeyOf(site), status] as const];
+    });
+  });
+  return Object.fromEntries((await Promise.all(responses)).flat());
+}
+
 export async function measureBaseline(
   containers: readonly Container[],
-  { sites, network }: { sites: readonly Upstream[]; network: string },
+  target: UpstreamRequests,
   stepSignal: AbortSignal,
 ): Promise<Baseline> {
   const signal = AbortSignal.any([stepSignal, AbortSignal.timeout(BASELINE_TIMEOUT_MS)]);
-  const running = containers.filter(({ state, oneOff }) => state === 'running' && !oneOff);
-  const serving = running.flatMap((container) => {
-    const host = container.networks[proxyNetworkOf(container.networks, network)];
-    return sitesOf(container, sites).map(async (site) => {
-      const status =
-        host && (site.http || site.protocol) ? await requestStatus({ ...site, host }, signal) : undefined;
-      return status === undefined || isServerError(status) ? [] : [upstreamKeyOf(site)];
-    });
-  });
-  const databases = running.map(async (container) => {
+  const databases = containers.filter(isRunningService).map(async (container) => {
     const database = databaseOf(container);
     return database ? [[container.service, await acceptsClients(database, signal)] as const] : [];
   });
-  const [keys, entries] = await Promise.all([Promise.all(serving), Promise.all(databases)]);
-  return { serving: keys.flat(), databases: Object.fromEntries(entries.flat()) };
+  const [statuses, entries] = await Promise.all([
+    requestUpstreams(containers, target, signal),
+    Promise.all(databases),
+  ]);
+  const serving = Object.entries(statuses).flatMap(([key, status]) => (isServerError(status) ? [] : [key]));
+  return { serving, databases: Object.fromEntries(entries.flat()) };
 }

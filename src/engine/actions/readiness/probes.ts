@@ -30,7 +30,11 @@ const within = (timeoutMs: number, signal: AbortSignal): AbortSignal =>
  * Returns the status of `GET /`, or undefined without a response. A port that closes the connection
  * instead, as an MQTT broker's does, is asked for a WebSocket.
  */
-export async function requestStatus(target: SiteTarget, signal: AbortSignal): Promise<number | undefined> {
+export async function requestStatus(
+  target: SiteTarget,
+  signal: AbortSignal,
+  siteHeaders: Readonly<Record<string, string>> = {},
+): Promise<number | undefined> {
   const upgrade = {
     connection: 'Upgrade',
     upgrade: 'websocket',
@@ -39,7 +43,7 @@ export async function requestStatus(target: SiteTarget, signal: AbortSignal): Pr
   };
   for (const headers of [{}, upgrade]) {
     try {
-      return await sendRequest(target, headers, within(PROBE_TIMEOUT_MS, signal));
+      return await sendRequest(target, { ...siteHeaders, ...headers }, within(PROBE_TIMEOUT_MS, signal));
     } catch (thrown) {
       if (!hasCode(thrown, 'ECONNRESET')) break; // The connection was refused, or timed out.
     }

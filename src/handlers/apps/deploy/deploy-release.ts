@@ -35,7 +35,7 @@ import type {
 } from './stages.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
-type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
+export type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
 
 /**
  * Deploys a release, or only shows the plan in a dry run. Deploy, move and rollback differ only in
@@ -57,29 +57,43 @@ export async function deployRelease(
 
   if (!existing) await assertNoPendingRename(deps.kv, operation);
   const requested = await resolveDeployRequest(deps, operation, { records, existing }, resolveSpec);
-  const { spec, fetch, tenantView } = requested;
+  const { spec, fetch } = requested;
   // A move would leave a partial copy on the old master, from which a failover could start later.
   if (existing && spec.master !== existing.record.master) assertNotImporting(existing, 'move');
   if (existing && !spec.importing) assertNotImporting(existing, 'deploy');
   const hint = sameCommitHint(spec.settings === undefined ? existing?.record : undefined, spec);
-  const fetched: Fetched = { master: spec.master, onCommit: hint.onFetched };
-  const preparing =
-    spec.data.from === 'replicas'
-      ? prepareFailover(deps, requested, hint.onFetched)
-      : prepareDeploy(deps, requested, fetched);
-  const { plan, update } = await preparing.catch(async (error: unknown) => {
-    if (fetched.imagesAction)
-      await operation.forget(fetched.master, IMAGE_VOLUMES_TITLE, fetched.imagesAction);
-    await operation.forget(fetched.master, 'fetch', fetch);
-    // Redact here, because errors are stored in the history, which outlives the other apps' records.
-    throw hint.explain(tenantView ? redactError(error, tenantView.redact) : error);
-  });
+  const { plan, update, input } = await prepareRelease(deps, requested, hint.onFetched).catch(
+    (error: unknown) => {
+      throw hint.explain(error);
+    },
+  );
 
   // Run the plan, which commits the update or is undone.
   await operation.execute(plan, existing, update, requestId).catch((error: unknown) => {
     throw hint.explain(error);
   });
-  if (dryRun) await operation.forget(fetched.master, 'fetch', fetch);
+  if (dryRun) await operation.forget(input.record.master, 'fetch', fetch);
+}
+
+/** Fetches, checks and plans a release. After an error, the fetched release and its images are removed. */
+export async function prepareRelease(
+  deps: DeployDeps,
+  requested: RequestedDeploy,
+  onCommit: Fetched['onCommit'] = () => undefined,
+): Promise<PlannedRelease> {
+  const { operation, spec, fetch, tenantView } = requested;
+  const fetched: Fetched = { master: spec.master, onCommit };
+  try {
+    return await (spec.data.from === 'replicas'
+      ? prepareFailover(deps, requested, onCommit)
+      : prepareDeploy(deps, requested, fetched));
+  } catch (error) {
+    if (fetched.imagesAction)
+      await operation.forget(fetched.master, IMAGE_VOLUMES_TITLE, fetched.imagesAction);
+    await operation.forget(fetched.master, 'fetch', fetch);
+    // Redact here, because errors are stored in the history, which outlives the other apps' records.
+    throw tenantView ? redactError(error, tenantView.redact) : error;
+  }
 }
 
 /** The release and the images that a deploy has fetched so far, which are removed if no plan runs. */

@@ -83,7 +83,7 @@ export async function prepareFailover(
   // The replicas take the place of the old master's volumes.
   const retained = existing.record.volumes.filter((volume) => record.volumes.includes(volume));
   assertReplicas(existing, spec.master, retained, surveyed.survey.replicas);
-  const { plan, update } = await planRelease(deps, {
+  const planned = await planRelease(deps, {
     ...placed,
     // No other node is searched for the images. The new master either has them or builds them.
     images: spec.images ?? runningImages(placed),
@@ -93,5 +93,5 @@ export async function prepareFailover(
     secretWarnings: [],
   });
   // The claims are not checked again, because a failover cannot wait for a competing app to give way.
-  return { plan, update: { ...update, claims: undefined } };
+  return { ...planned, update: { ...planned.update, claims: undefined } };
 }

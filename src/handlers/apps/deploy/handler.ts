@@ -9,7 +9,7 @@ import {
   loadRecords,
 } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
-import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { assertMaster, liveMember, resolvePlacement } from '../../../engine/operations/placement.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
@@ -25,12 +25,12 @@ import type { StreamHandler } from '../../../rpc/handler.ts';
 import { queryAppImages } from '../../images/index.ts';
 import { resolveAppIdentity } from '../../tenants/index.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
+import { deployOrRehearse } from '../rehearsal/deploy-or-rehearse.ts';
 import { changeReplica } from '../replica/change.ts';
 import { involvesOlderPeer, replicaChangeOfDeploy } from '../replica/requested.ts';
-import { deployRelease } from './deploy-release.ts';
 import { failoverRequestFields } from './failover.ts';
 import { previewDataSourceOf, resolvePreview } from './preview.ts';
-import type { DeployDeps } from './stages.ts';
+import type { DeployDeps, RequestedRelease } from './stages.ts';
 
 /**
  * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can
@@ -65,7 +65,8 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
       // from abandoning the undo of an earlier operation on the master.
       const found = records.readable.find(({ name }) => name === app);
       const target = await resolveTarget(found, live);
-      const change = found && replicaChangeOfDeploy(request, found.record, target);
+      const isRehearsed = Boolean(request.rehearsal || request.rehearsalId);
+      const change = found && !isRehearsed && replicaChangeOfDeploy(request, found.record, target);
       if (change && !involvesOlderPeer(deps.gossip, await deps.members(), change))
         return changeReplica(deps, { ...baseRequest, app }, change);
       const { update, fromReplica, newestImages: newest } = request;
@@ -83,30 +84,35 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         ...source,
         isUpdate,
       } as const;
-      await runOperation(deps, operationRequest, async (operation) => {
+      const isFinished = async (operation: AppOperation): Promise<boolean> => {
         // The app's source may have changed while the request waited for the lock.
         const current = await loadRecords(deps.kv, operation.signal);
         if (resolveAppIdentity(call.caller.tenant, request, current).name !== app)
           throw new CoveyError('conflict', `The source or the name of ${app} has just been changed.`, {
             hint: 'Nothing was deployed. Run `covey app list` to see the current sources.',
           });
-        if (isUpdate && (await finishIfUpToDate(deps, operation))) return;
-        await deployRelease(deps, operation, async ({ records: lockedRecords, existing, live: alive }) => ({
-          identity,
-          update,
-          images: null,
-          newest,
-          ...(await resolveTarget(existing, alive)),
-          ...(request.trial &&
-            (await resolvePreview(deps, request.trial, {
-              records: lockedRecords,
-              identity,
-              existing,
-              operation,
-              by: baseRequest.by,
-            }))),
-          data: { from: fromReplica ? 'replicas' : 'volumes' },
-        }));
+        const hasChosenImages =
+          request.rehearsalId || Object.keys(request.rehearsal?.images ?? {}).length > 0;
+        return isUpdate && !hasChosenImages && (await finishIfUpToDate(deps, operation));
+      };
+      const resolveSpec: RequestedRelease['resolveSpec'] = async (state, operation) => ({
+        identity,
+        update,
+        images: null,
+        newest,
+        ...(await resolveTarget(state.existing, state.live)),
+        ...(request.trial &&
+          (await resolvePreview(deps, request.trial, { ...state, identity, operation, by: baseRequest.by }))),
+        data: { from: fromReplica ? 'replicas' : 'volumes' },
+      });
+      const rehearsalId = request.trial ? '' : request.rehearsalId;
+      const { rehearsal } = request;
+      await deployOrRehearse(deps, {
+        request: operationRequest,
+        rehearsal,
+        rehearsalId,
+        resolveSpec,
+        isFinished,
       });
     });
 }

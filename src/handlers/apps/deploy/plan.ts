@@ -22,6 +22,7 @@ import {
   planDeploy,
 } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { locateImages, rolledBackSettingWarnings } from '../../releases/index.ts';
 import { createAppVariables, secretWarnings } from '../../secrets/index.ts';
@@ -42,6 +43,7 @@ interface GatheredDeploy
 
 /** The plan of a deploy, and the update that it commits. */
 export interface PlannedRelease {
+  input: DeployInput;
   plan: DeployPlan;
   update: RecordUpdate;
 }
@@ -53,9 +55,11 @@ export async function gatherFromCluster(
 ): Promise<GatheredDeploy> {
   const { operation, spec, owner, release } = deploy;
   const { name } = spec.identity;
+  const images = await imagesToReuse(deps, deploy);
   return {
     ...deploy,
-    images: await imagesToReuse(deps, deploy),
+    images,
+    ...(spec.hasTestedImages && { prepared: testedImages(name, images) }),
     additionalSurveys: await surveyAdditionalNodes({ ...deploy, name, host: release.host }),
     secretWarnings: await secretWarnings(
       deps.vault,
@@ -64,6 +68,14 @@ export async function gatherFromCluster(
       operation.signal,
     ),
   };
+}
+
+/** @throws CoveyError `not-found` if an image would have to be pulled or built again */
+function testedImages(app: string, images: DeployInput['images']): NonNullable<DeployInput['prepared']> {
+  if (images?.services && !images.areLost) return { ids: images.services, origins: images.origins ?? {} };
+  throw new CoveyError('not-found', `No node still has the images that the rehearsal of ${app} has tested.`, {
+    hint: 'Nothing was changed. Rehearse the release again.',
+  });
 }
 
 /** Completes the planner's input and returns the plan. */
@@ -135,7 +147,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     redact: tenantView && ((warning) => redactWarning(warning, tenantView)),
     review: await spec.review?.(record, release),
   });
-  return { plan, update: recordUpdateFor(deploy, { ...input, record: earlier.record }, plan) };
+  return { input, plan, update: recordUpdateFor(deploy, { ...input, record: earlier.record }, plan) };
 }
 
 /** Describes what the engine writes in the commit, and what it checks again beforehand. */
@@ -185,7 +197,7 @@ async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<De
 /** Returns the running release's images if its commit moves or was requested explicitly. */
 export function runningImages(deploy: PlacedDeploy): PastRelease['images'] | null {
   const { spec, old, live, releases, commit, settings } = deploy;
-  if (spec.importedImages || !hasSameImageInputs(old?.settings, settings)) return null;
+  if (spec.importedImages || spec.otherTags || !hasSameImageInputs(old?.settings, settings)) return null;
   if (spec.newest || commit !== old?.commit) return null;
   if (old.master === spec.master && (spec.commit === '' || spec.refresh)) return null;
   const images = releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;

@@ -25,6 +25,7 @@ export function imageVolumesAction(deploy: PlacedDeploy) {
     ...(reuse && { reuse }),
     ...(!spec.newest && !settings.data_only && { policy: pullPolicyOf(deploy) }),
     ...(spec.importedImages && { imported: spec.importedImages }),
+    ...(spec.otherTags && { otherTags: spec.otherTags }),
     ...(owner && { owner: owner.name }),
   } as const;
 }

@@ -12,8 +12,10 @@ import type { Member } from '../../../consul/members.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
+import type { OperationRequest } from '../../../engine/operations/request.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import type { DeployInput, RecordReview } from '../../../engine/planner/deploy-input.ts';
+import type { Rehearsal__Output as Rehearsal } from '../../../generated/covey/v1/Rehearsal.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import type { AppNeeds, AppNodes } from '../../../placement/candidates.ts';
 import type { Vault } from '../../secrets/index.ts';
@@ -67,6 +69,12 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   importing?: AppRecord['importing'];
   /** For an import: service -> the tag of an image on the master that replaces its build or pull. */
   importedImages?: Readonly<Record<string, string>>;
+  /** The plan does not run. Its release is started on a copy of the data instead. */
+  isRehearsal?: boolean;
+  /** For a rehearsal: service -> the name of its image with another tag, which is pulled instead. */
+  otherTags?: Readonly<Record<string, string>>;
+  /** `images` have passed a rehearsal, so none of them may be pulled or built again. */
+  hasTestedImages?: boolean;
   /** Open questions about the settings get their default answers. */
   acceptDefaults?: boolean | undefined;
   /** The volume keys and host paths that the app may start to share with other apps. */
@@ -79,6 +87,16 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   review?(record: AppRecord, release: Release): Promise<RecordReview>;
   /** Returns further fields of the record to commit. */
   recordFields?(record: AppRecord, plan: Plan): Partial<AppRecord>;
+}
+
+/** A request of `Deploy` or `Up`. Its functions are called under the app's lock. */
+export interface RequestedRelease {
+  request: OperationRequest;
+  rehearsal: Rehearsal | null;
+  rehearsalId: string;
+  resolveSpec(state: LockedAppState, operation: AppOperation): Promise<ReleaseSpec>;
+  /** Returns true if there is nothing to deploy, after it has reported the outcome. */
+  isFinished?(operation: AppOperation): Promise<boolean>;
 }
 
 /** A deploy before its first step. Each phase returns its input with its own findings added. */

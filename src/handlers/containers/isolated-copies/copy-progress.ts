@@ -1,4 +1,5 @@
 import { type EmitProgress, streamStepEvents } from '../../../engine/operations/progress.ts';
+import type { Plan } from '../../../engine/plan.ts';
 import type { StepEvent__Output as StepEvent } from '../../../generated/covey/v1/StepEvent.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { readWarnings, warningProgress } from '../../../lib/warnings.ts';
@@ -30,15 +31,21 @@ export async function readCopyEvents(
   return copyResultSchema.parse(JSON.parse(result));
 }
 
+interface CopyDisplay extends Pick<Plan, 'app' | 'services'> {
+  operation: string;
+  node: string;
+  loadTitle: string;
+}
+
 /** Shows a copy to a client as the plan, the steps and the warnings of an operation. */
 export async function withCopyProgress(
-  { app, operation, node, loadTitle }: { app: string; operation: string; node: string; loadTitle: string },
+  { app, operation, node, loadTitle, services = [] }: CopyDisplay,
   emit: EmitProgress,
   run: (report: CopyOptions['report']) => Promise<CopyResult>,
 ): Promise<CopyResult> {
   const titles = { load: loadTitle, ...PHASE_TITLES };
   const stepOf = (phase: CopyPhase) => ({ id: `${phase}@${node}`, node, title: titles[phase] });
-  emit({ plan: { app, operation, steps: COPY_PHASES.map(stepOf) } });
+  emit({ plan: { app, operation, steps: COPY_PHASES.map(stepOf), services: [...services] } });
   let current: { phase: CopyPhase; startedAt: number; detail: string } | undefined;
   const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail = current?.detail ?? '') => {
     if (current === undefined) return;

@@ -10,9 +10,11 @@ import type { Container } from '../../../docker/engine.ts';
 import { retainedImageRepository } from '../../../docker/images/image-name.ts';
 import { selectDrillSites } from '../../../drill/sites.ts';
 import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts';
+import { isServerError, upstreamKeyOf } from '../../../engine/actions/readiness/baseline.ts';
 import { type RegainImage, startRelease } from '../../../engine/actions/start-release.ts';
 import type { Action } from '../../../engine/plan.ts';
 import { abortError } from '../../../lib/command.ts';
+import { formatDuration } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import { warningFields } from '../../../lib/warnings.ts';
@@ -22,13 +24,21 @@ import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import type { NodeSecretFiles, WriteSecret } from '../../secrets/index.ts';
 import type { CopyContents, CopyOptions, CopyResult, CopySource, RunCopy } from './copy.ts';
 import { assertSpaceForCopy, type CopyLimitDeps, watchCopyLimits } from './copy-limits.ts';
+import {
+  baselineForCopy,
+  type CopyUpstream,
+  OBSERVATION_MS,
+  observeCopy,
+  siteHeadersOf,
+  timeSinceStart,
+} from './observe-copy.ts';
 import { type PrepareCopyDeps, prepareCopy } from './prepare-copy.ts';
 import { formatProbedPage, waitForPage } from './probes.ts';
 
 /** Runs isolated copies of apps on this node. */
 export interface CopyRunner {
   run: RunCopy;
-  /** Cancels the copies that yield to apps, if the step starts one. It does not wait for them. */
+  /** Cancels the copies that yield to this kind of step. It does not wait for them. */
   yieldTo(app: string, action: Pick<Action, 'kind'>): void;
   /** Removes the remains of a copy that was interrupted, for example by a crash of the peer. */
   sweep(signal: AbortSignal): Promise<void>;
@@ -48,8 +58,8 @@ const CLEANUP_TIMEOUT_MS = 10 * 60_000;
 /** How long Docker may take to finish the requests of a compose process that was killed. */
 const DOCKER_SETTLE_MS = 5_000;
 
-/** The steps with which a failover, a move or a deploy brings an app up on a node. */
-const APP_STARTING_STEPS: readonly Action['kind'][] = ['adopt', 'start', 'beside'];
+/** A deploy gives up sooner on a release that is idle and does not respond, because clients are waiting. */
+const HANG_TIMEOUT_MS = 30_000;
 
 interface CopyRunnerDeps extends PrepareCopyDeps, CopyLimitDeps {
   compose: Compose;
@@ -87,14 +97,16 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
   async function describeResponses(
     source: CopySource,
     record: AppRecord,
-    { containers, sites }: { containers: readonly Container[]; sites: ReturnType<typeof copyUpstreamsOf> },
+    { containers, sites }: { containers: readonly Container[]; sites: readonly CopyUpstream[] },
     signal: AbortSignal,
   ): Promise<string> {
     const site = selectDrillSites(siteUrls(record)).at(-1);
     const responses: string[] = [];
-    for (const { container: name, service, port, http } of sites) {
+    for (const { container: name, service, port, http, original } of sites) {
       const address = containers.find((each) => each.name === name)?.networks[COPY_PROJECT];
       if (!http || address === undefined) continue;
+      // The running release has this server error too.
+      if (isServerError(source.expected?.baseline.statuses?.[original] ?? 0)) continue;
       const target = {
         node,
         address,
@@ -104,7 +116,9 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
         headers: { 'x-forwarded-proto': site?.scheme ?? 'http' },
       };
       const what = `${service}:${port} of the ${source.term}`;
-      const page = await waitForPage(target, { what, timeoutMs: health.timeout, signal });
+      // A new release has already had its time to start.
+      const timeoutMs = source.expected ? HANG_TIMEOUT_MS : health.timeout;
+      const page = await waitForPage(target, { what, timeoutMs, signal });
       responses.push(`${service}:${port} responds with ${formatProbedPage(page)}`);
     }
     if (responses.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers are running';
@@ -132,6 +146,9 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     });
     try {
       const onLine = (line: string) => report('start', redact(line));
+      const hookStartedAt = performance.now();
+      await source.beforeStart?.({ releaseDir, volumesDir: join(workDir, 'volumes') }, { signal, report });
+      const hookMs = Math.round(performance.now() - hookStartedAt);
       // The copy starts like the app, so that its time predicts the app's.
       const { managesTraffic } = appModelOf(contents.record);
       await startRelease(
@@ -141,15 +158,31 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       );
       report('ask', '');
       const sites = copyUpstreamsOf(contents);
+      const baseline = source.expected && baselineForCopy(source.expected.baseline, sites);
       const containers = await waitUntilUp(
         { engine, health },
-        { project: COPY_PROJECT, sites, managesTraffic },
+        {
+          project: COPY_PROJECT,
+          sites,
+          managesTraffic,
+          ...(baseline && { baseline, hangTimeoutMs: HANG_TIMEOUT_MS }),
+        },
         { signal, report: (detail) => report('ask', detail) },
         COPY_PROJECT,
       );
+      const startupMs =
+        source.expected && hookMs + timeSinceStart(containers, source.expected.awaitedServices);
+      if (baseline) {
+        report('ask', `checking that the copy stays up for ${formatDuration(OBSERVATION_MS)}`);
+        await observeCopy(
+          engine,
+          { ready: containers, sites, baseline, headers: siteHeadersOf(contents.record) },
+          signal,
+        );
+      }
       const responses = await describeResponses(source, contents.record, { containers, sites }, signal);
       report('ask', responses);
-      return { found: `${responses}; ${contents.summary}`, ...warningFields(warnings) };
+      return { found: `${responses}; ${contents.summary}`, startupMs, ...warningFields(warnings) };
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;
@@ -212,9 +245,8 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     },
 
     yieldTo(app, { kind }) {
-      if (!APP_STARTING_STEPS.includes(kind)) return;
       for (const [controller, source] of active) {
-        if (!source.yieldsToApps) continue;
+        if (!source.yieldsTo?.includes(kind)) continue;
         // A tenant must not learn the names of other apps.
         const starting = app === source.app ? app : 'another app';
         const message = `The ${source.term} of ${source.app} was cancelled, because ${starting} is starting on ${node}.`;
@@ -232,11 +264,11 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
 }
 
 /** Returns the upstreams of the app's sites, with the container names of the copy. */
-function copyUpstreamsOf({ record, stoppedServices = [] }: CopyContents) {
+function copyUpstreamsOf({ record, stoppedServices = [] }: CopyContents): CopyUpstream[] {
   const services = new Map(Object.entries(record.ct).map(([service, name]) => [name, service]));
-  return upstreamsOf(record).flatMap(({ container, ...site }) => {
-    const service = services.get(container);
+  return upstreamsOf(record).flatMap((site) => {
+    const service = services.get(site.container);
     if (service === undefined || stoppedServices.includes(service)) return [];
-    return [{ ...site, service, container: `${COPY_PROJECT}-${service}-1` }];
+    return [{ ...site, service, container: `${COPY_PROJECT}-${service}-1`, original: upstreamKeyOf(site) }];
   });
 }

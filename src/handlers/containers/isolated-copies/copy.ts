@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import type { Tenant } from '../../../access/people.ts';
 import type { AppRecord } from '../../../app/record.ts';
+import type { Baseline } from '../../../engine/actions/readiness/baseline.ts';
+import type { ActionKind } from '../../../engine/plan.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
 
@@ -21,6 +23,8 @@ export const copyResultSchema = z.object({
   took: z.number(),
   /** A human-readable summary of what was checked and compared. */
   found: z.string(),
+  /** With `expected`: the time from the start of the awaited services until the copy was ready, in ms. */
+  startupMs: z.number().optional(),
   /** Warnings for the caller. The copy responded despite them. */
   warnings: z.array(z.string()),
   warningDetails: warningDetailsSchema,
@@ -60,8 +64,15 @@ export interface CopySource {
   origin: string;
   /** The next step for the user, by the cause of the failure. */
   hints: { release: string; variables: string; secret(name: string): string; response: string };
-  /** If true, the copy is cancelled as soon as an operation starts an app on this node. */
-  yieldsToApps?: boolean;
+  /** The copy is cancelled as soon as an operation runs one of these steps on this node. */
+  yieldsTo?: readonly ActionKind[];
+  /** Set for a new release. It must respond like the running app, and stay up for a while. */
+  expected?: { baseline: Baseline; awaitedServices: readonly string[] };
+  /**
+   * Runs when the copy's release, images and volumes are in place. Its time is added to `startupMs`.
+   * `volumesDir` contains a directory for each replicated volume, under the volume's full name.
+   */
+  beforeStart?(copy: { releaseDir: string; volumesDir: string }, options: CopyOptions): Promise<void>;
   /** The tenant whose disk limit applies to the copy. Its time is limited too. */
   tenant?: Tenant | undefined;
   load(workspace: CopyWorkspace, signal: AbortSignal): Promise<CopyContents>;

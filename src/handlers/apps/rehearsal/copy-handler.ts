@@ -1,0 +1,107 @@
+import { mkdir } from 'node:fs/promises';
+import { basename, join } from 'node:path';
+import { deployDirectory, type NamedRecord, parseRecord } from '../../../app/record.ts';
+import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
+import type { ClusterContext } from '../../../cluster/context.ts';
+import type { MountAccess } from '../../../docker/mount-access.ts';
+import { copySeed } from '../../../engine/actions/seed-files.ts';
+import { formatDuration } from '../../../lib/durations.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning, readWarnings, warningFields } from '../../../lib/warnings.ts';
+import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { createSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
+import type { VolumeStore } from '../../../volumes/store.ts';
+import {
+  assertMemoryForCopy,
+  type CopySource,
+  copyReleaseDirectory,
+  type RunCopy,
+  streamCopyEvents,
+  vaultSecretReader,
+} from '../../containers/index.ts';
+import type { Vault } from '../../secrets/index.ts';
+import { loadAppOwner } from '../../tenants/index.ts';
+import { type RehearsalCopy, rehearsalCopySchema } from './copy-request.ts';
+
+interface RehearsalCopyDeps extends ClusterContext {
+  store: VolumeStore;
+  vault: Pick<Vault, 'find' | 'open'>;
+  mountAccess: Pick<MountAccess, 'imageUser'>;
+  runCopy: RunCopy;
+  /** How long new requests are held while an app is stopped, in milliseconds. */
+  holdMs: number;
+}
+
+/** Handles the Peer call `RehearseRelease`, which runs a fetched release on clones of the app's data. */
+export function rehearseReleaseHandler(deps: RehearsalCopyDeps): RpcHandlers['Peer']['RehearseRelease'] {
+  return (request, { signal }) =>
+    streamCopyEvents(async (report) => {
+      const copy = rehearsalCopySchema.parse(JSON.parse(request.copy));
+      const app = { name: request.app, record: parseRecord(request.app, copy.record) };
+      const source = rehearsalSource(deps, app, copy);
+      assertMemoryForCopy(deps, source);
+      const tenant = await loadAppOwner(deps, app, undefined, signal);
+      const result = await deps.runCopy({ ...source, tenant }, { signal, report });
+      const warnings = longWaitWarnings(result.startupMs ?? 0, deps.holdMs + copy.holdExtensionMs);
+      return { ...result, ...warningFields([...readWarnings(result), ...warnings]) };
+    });
+}
+
+function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: RehearsalCopy): CopySource {
+  const { name: app, record } = next;
+  return {
+    app,
+    term: 'rehearsal',
+    origin: `The new release of ${app}`,
+    hints: {
+      release: 'Run the rehearsal again.',
+      variables: 'Run the rehearsal again.',
+      secret: (name) => `Run \`covey secret set ${app} ${name}\`.`,
+      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network, another app or a host path to start.`,
+    },
+    // Scheduled updates often run at the same time, so a deploy must not cancel a rehearsal.
+    yieldsTo: ['adopt'],
+    expected: { baseline: copy.baseline, awaitedServices: copy.awaitedServices },
+    async load({ directory, assertFreeSpace }, signal) {
+      await assertFreeSpace(0);
+      const release = deployDirectory(deps.deployRoot, app, record);
+      await copyReleaseDirectory(release, join(directory, 'release'), signal);
+      const volumesDir = join(directory, 'volumes');
+      await mkdir(volumesDir);
+      for (const [volume, snapshot] of Object.entries(copy.snapshots))
+        await snapshotSubvolume(deps.store.snapshotPath(snapshot), join(volumesDir, volume), {
+          readonly: false,
+          signal,
+        });
+      const seeding = {
+        releaseDir: join(directory, 'release', basename(release)),
+        isTenant: Boolean(record.owner),
+        mountAccess: deps.mountAccess,
+      };
+      for (const { name: volume, seed, file } of copy.newVolumes) {
+        await createSubvolume(join(volumesDir, volume), { signal });
+        if (seed !== undefined)
+          await copySeed({ ...seeding, volume, seed, file }, join(volumesDir, volume), signal);
+      }
+      return {
+        name: app,
+        record,
+        // An app that is stopped as a whole is tested as it would run after `covey start`.
+        stoppedServices: isAppStopped(record) ? [] : stoppedServicesOf(record),
+        summary: Object.keys(copy.snapshots).length > 0 ? 'current data' : 'no replicated data',
+        readSecret: vaultSecretReader(deps.vault, next, signal),
+      };
+    },
+    missingPathWarning: (path) =>
+      createWarning('rehearsal-lacks-data', {
+        subject: path,
+        message: `The host path ${path} is not replicated, so the rehearsal runs without its contents.`,
+      }),
+  };
+}
+
+function longWaitWarnings(waitMs: number, holdMs: number): Problem[] {
+  if (waitMs <= holdMs) return [];
+  const message = `The release takes longer to start than the ${formatDuration(holdMs)} for which requests are held, so clients would get the maintenance page.`;
+  return [createWarning('rehearsal-exceeds-hold', { message, fix: 'Deploy it when the app has few users.' })];
+}
