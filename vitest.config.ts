@@ -81,6 +81,7 @@ const LONG = [
   'docker/compose/build-endpoint',
   'docker/compose/build-env-files',
   'docker/compose/isolation',
+  'docker/compose/offline',
   'docker/compose/pinned',
   'docker/compose/strict-build',
   'docker/log-lines',

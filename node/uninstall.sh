@@ -56,7 +56,7 @@ remove_docker_objects() {
   fi
   docker ps --quiet --filter label=com.docker.compose.project=covey | each docker stop
   docker ps --all --quiet --filter label=com.docker.compose.project=covey | each docker rm --force --volumes
-  docker ps --all --quiet --filter 'name=^covey-(scrub$|port-forward-|rename-|proof-)' | each docker rm --force
+  docker ps --all --quiet --filter 'name=^covey-(scrub$|port-forward-|relay-|rename-|proof-)' | each docker rm --force
   docker volume rm --force covey_consul covey_caddy-config covey_caddy-data > /dev/null
   tenant_networks=$(docker network ls --quiet | xargs docker network inspect --format '{{.Name}} {{index .Options "com.docker.network.bridge.name"}}' |
     awk '$1 == "cluster_default" || $2 ~ /^cvt-/ { print $1 }')

@@ -16,6 +16,8 @@ export const previewSchema = z.looseObject({
   hosts: z.record(z.string(), z.string()),
   /** When the preview is destroyed automatically, in unix milliseconds. 0 means never. */
   until: z.number(),
+  /** If true, the preview has no outbound network. It needs `OFFLINE_PREVIEW_CAPABILITY` on all nodes. */
+  offline: z.boolean().optional(),
 });
 
 export type PreviewSettings = z.output<typeof previewSchema>;
@@ -38,13 +40,14 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
  * Describes a preview of `source` for another branch of its repository, or for an upload.
  * @param source.labels the labels of the app's other previews
  * @param options.label if empty, the existing label, or one derived from the branch
+ * @param options.offline if false, a preview that is offline stays so
  * @throws CoveyError `invalid`, or `refused` if the branch already has an app that is not a
  * preview, or if the copy would be mistaken for more members of the app's quorum
  */
 export function describePreview(
   source: { name: string; record: RecordFields; labels?: readonly string[] },
   target: { name: string; repoUrl: string; branch: string; record: RecordFields | undefined },
-  options: { label: string; until: number; upload?: string },
+  options: { label: string; until: number; upload?: string; offline?: boolean },
   now: number,
 ): PreviewSettings {
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
@@ -85,7 +88,8 @@ export function describePreview(
     );
   if (options.until !== 0 && options.until <= now)
     throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
-  return { of: source.name, label, hosts: prefixedHosts(domains, label), until: options.until };
+  const offline = (options.offline || target.record?.trial?.offline) && { offline: true };
+  return { of: source.name, label, hosts: prefixedHosts(domains, label), until: options.until, ...offline };
 }
 
 /** Maps the host of each domain to the host of the preview with this label. */

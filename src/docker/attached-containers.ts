@@ -23,6 +23,11 @@ interface NetworkSidecar {
   labels: Readonly<Record<string, string>>;
 }
 
+/** An unprivileged container on a network, which runs until it is removed. */
+interface Relay extends Pick<NetworkSidecar, 'name' | 'image' | 'argv'> {
+  network: string;
+}
+
 /**
  * Containers whose input and output belong to one caller. Creating and starting cannot be aborted,
  * because Docker would continue, and the container could appear after its removal.
@@ -34,6 +39,8 @@ export interface AttachedContainerApi {
    */
   createFromTemplate(name: string, template: OneOffTemplate, command: OneOffCommand): Promise<void>;
   createNetworkSidecar(sidecar: NetworkSidecar): Promise<void>;
+  /** Creates a container that is like a sidecar, but that no caller attaches to. */
+  createRelay(relay: Relay): Promise<void>;
   /**
    * Attaches to such a container and starts it. As with `openExec`, a program that cannot be
    * started results in the exit code 126 or 127, and the output contains the reason.
@@ -59,7 +66,21 @@ const ATTACHED_HOST_CONFIG = { LogConfig: { Type: 'none', Config: {} }, RestartP
 /** Docker always has keys that detach a terminal. Its default would swallow Ctrl-P. */
 const UNUSED_DETACH_KEYS = 'ctrl-^,ctrl-_,ctrl-^,ctrl-_,ctrl-^,ctrl-_';
 
-const SIDECAR_LIMITS = { Memory: 128 * 1024 * 1024, PidsLimit: 64 };
+const SIDECAR_LIMITS = {
+  Memory: 128 * 1024 * 1024,
+  PidsLimit: 64,
+  ReadonlyRootfs: true,
+  CapDrop: ['ALL'],
+  SecurityOpt: ['no-new-privileges:true'],
+};
+
+/** The peer's image has the labels of covey's own compose project. */
+const SIDECAR_LABELS = {
+  'com.docker.compose.project': '',
+  'com.docker.compose.service': '',
+  'com.docker.compose.oneoff': 'True',
+};
+
 const NOBODY = '65534:65534';
 
 export function createAttachedContainerApi(docker: Docker, call: RunDockerRequest): AttachedContainerApi {
@@ -136,14 +157,23 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
         Image: image,
         Entrypoint: [...argv],
         User: NOBODY,
-        Labels: { ...labels },
+        Labels: { ...SIDECAR_LABELS, ...labels },
+        HostConfig: { ...ATTACHED_HOST_CONFIG, ...SIDECAR_LIMITS, NetworkMode: `container:${target}` },
+      }),
+
+    createRelay: ({ name, network, image, argv }) =>
+      create(name, {
+        Image: image,
+        Entrypoint: [...argv],
+        User: NOBODY,
+        Labels: SIDECAR_LABELS,
         HostConfig: {
-          ...ATTACHED_HOST_CONFIG,
           ...SIDECAR_LIMITS,
-          NetworkMode: `container:${target}`,
-          ReadonlyRootfs: true,
-          CapDrop: ['ALL'],
-          SecurityOpt: ['no-new-privileges:true'],
+          NetworkMode: network,
+          RestartPolicy: { Name: 'unless-stopped' },
+          LogConfig: { Type: 'json-file', Config: { 'max-size': '1m' } },
+          // A relay is on two networks, and must not be a router between them.
+          Sysctls: { 'net.ipv4.ip_forward': '0', 'net.ipv4.ip_unprivileged_port_start': '0' },
         },
       }),
 

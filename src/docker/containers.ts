@@ -14,6 +14,8 @@ import { retainedImageId } from './images/image-name.ts';
 /** The compose project of the node's own services. */
 export const NODE_PROJECT = 'covey';
 
+export const PEER_CONTAINER = 'covey-peer';
+
 /** Marks a container that exists only during one call. The value is the name of the node. */
 export const TEMPORARY_LABEL = 'covey.temporary';
 

@@ -62,6 +62,7 @@ interface Info {
   DriverStatus: [string, string][];
   LoggingDriver: string;
   Runtimes?: Record<string, unknown>;
+  ServerVersion: string;
   Swarm?: { LocalNodeState?: string };
 }
 

@@ -1,6 +1,7 @@
 import type Docker from 'dockerode';
 import { CLUSTER_NETWORK } from '../access/people.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { retry } from '../lib/retry.ts';
 import { countFreeSubnets } from './address-pools.ts';
 import {
   type DockerCallOptions,
@@ -8,11 +9,20 @@ import {
   ignoreDockerStatus,
   type RunDockerRequest,
 } from './docker-call.ts';
+import { offlineIpamConfig } from './offline/subnets.ts';
 
 /** A network to create. Without `subnets`, Docker allocates one from its address pools. */
 interface NetworkSpec {
   subnets?: readonly Readonly<Record<string, unknown>>[] | undefined;
   ipv6?: boolean | undefined;
+}
+
+interface BridgeOptions {
+  /** The name of the network's interface on the node. */
+  bridge: string;
+  labels?: Record<string, string>;
+  /** Makes the network internal, without a default route. Its subnet is not from Docker's pools. */
+  offline?: { subnet?: string | undefined };
 }
 
 interface PublishedPort {
@@ -48,11 +58,8 @@ export interface NetworkApi {
   removeNetworks(project: string, options?: DockerCallOptions): Promise<void>;
   /** Returns network -> names of the containers that are attached, or will be when they start. */
   containersByNetwork(options?: DockerCallOptions): Promise<Map<string, string[]>>;
-  /**
-   * Creates a bridge network with the interface name `bridge`, unless the network exists. Fails if
-   * no address pool is free.
-   */
-  createNetwork(name: string, options: DockerCallOptions & { bridge: string }): Promise<void>;
+  /** Creates a bridge network, unless the network exists. Fails if no subnet is free. */
+  createNetwork(name: string, options: DockerCallOptions & BridgeOptions): Promise<void>;
   /**
    * If the host's MTU is below Docker's default, creates the missing bridge networks with that MTU.
    * Otherwise does nothing.
@@ -95,6 +102,9 @@ const STALE_PROBE_SECONDS = 60;
 /** install.sh gives the cluster's network the MTU of the host's default route. */
 const hostMtuOf = (networks: readonly Docker.NetworkInspectInfo[]): string | undefined =>
   networks.find(({ Name }) => Name === CLUSTER_NETWORK)?.Options?.[MTU_OPTION];
+
+const subnetsOf = (networks: readonly Docker.NetworkInspectInfo[]): string[] =>
+  networks.flatMap(({ IPAM }) => (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []));
 
 export function createNetworkApi(docker: Docker, call: RunDockerRequest): NetworkApi {
   const list = (filters: Record<string, string[]>, options: DockerCallOptions | undefined) =>
@@ -163,10 +173,8 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       const { DefaultAddressPools: pools } = await call('report its address pools', options, (abortSignal) =>
         fetchDockerInfo(docker, abortSignal),
       );
-      const used = (await list({}, options))
-        .filter(({ Name }) => !isProbeNetwork(Name))
-        .flatMap(({ IPAM }) => (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []));
-      return countFreeSubnets(pools, used);
+      const used = (await list({}, options)).filter(({ Name }) => !isProbeNetwork(Name));
+      return countFreeSubnets(pools, subnetsOf(used));
     },
 
     async removeNetworks(project, options) {
@@ -183,10 +191,22 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
         return found;
       }),
 
-    async createNetwork(name, { bridge, ...options }) {
+    async createNetwork(name, { bridge, labels, offline, ...options }) {
       const mtu = hostMtuOf(await list({ name: [CLUSTER_NETWORK] }, options));
       const Options = { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU_OPTION]: mtu }) };
-      await createBridge({ Name: name, Options }, options);
+      const network = { Name: name, Options, ...(labels && { Labels: labels }) };
+      if (!offline) return void (await createBridge(network, options));
+      const create = async () => {
+        const existing = await list({}, options);
+        if (existing.some(({ Name }) => Name === name)) return;
+        const { ServerVersion } = await call('report its version', options, (abortSignal) =>
+          fetchDockerInfo(docker, abortSignal),
+        );
+        const Config = [offlineIpamConfig(offline.subnet, subnetsOf(existing), ServerVersion)];
+        await createBridge({ ...network, Internal: true, IPAM: { Driver: 'default', Config } }, options);
+      };
+      // Another call may take the same subnet first.
+      await retry(create, { intervalMs: 200, timeoutMs: 2_000 }, options.signal);
     },
 
     async createLowMtuNetworks(networks, options) {

@@ -37,6 +37,9 @@ export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 
+/** The peer runs a preview with `offline` without an outbound network. */
+export const OFFLINE_PREVIEW_CAPABILITY = 'offline-previews';
+
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),

@@ -45,7 +45,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const secrets = secretsFeature(core);
   const config = configFeature(core, secrets, core.nodeSettings);
   const ingress = ingressFeature(core, secrets);
-  const tenants = tenantsFeature(core);
+  const tenants = tenantsFeature(core, ingress);
   const certificates = certificatesFeature(core, ingress);
   const releases = releasesFeature(core, secrets, tenants, volumes);
   const follow = followFeature(core, access, secrets, releases, volumes);

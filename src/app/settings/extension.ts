@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { rehearsalExtension } from '../definition/allowed-hosts.ts';
 import { backupExtension } from '../definition/backup.ts';
 import { cronExtension, updateExtension } from '../definition/cron.ts';
 import { followExtension } from '../definition/following.ts';
@@ -50,6 +51,9 @@ export const coveyExtensionSchema = z
       .optional()
       .describe('Deploys new commits automatically: `true`, or a mapping of options.'),
     backup: backupExtension.nullish().describe("Backup settings that override the cluster's."),
+    rehearsal: rehearsalExtension
+      .nullish()
+      .describe('Settings for the copy on which a release is rehearsed.'),
     scripts: z
       .string()
       .nullish()

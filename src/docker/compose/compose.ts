@@ -8,6 +8,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
+import { type OfflineProject, offlineProjectOf } from '../offline/model.ts';
 import { previewNetworkOwner, withPreviewNetwork } from '../preview/network.ts';
 import { withContainerLinks } from '../scoped-names.ts';
 import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './base-images.ts';
@@ -31,7 +32,7 @@ import {
 } from './pinned.ts';
 import { type PlainNetwork, plainNetworksOf } from './plain-networks.ts';
 import { openPlainRelease } from './plain-release.ts';
-import { readPreviewHosts } from './preview.ts';
+import { readPreviewMarker } from './preview.ts';
 import { runCompose } from './program.ts';
 import {
   findComposeFile,
@@ -62,6 +63,12 @@ export interface ComposeSettings {
    * Prepares a tenant's network before containers of the tenant's release are created or started.
    */
   joinNetwork?: (tenant: string, signal: AbortSignal | undefined) => Promise<void>;
+  /** Prepares the network of an isolated copy or an offline preview, at the same times. */
+  prepareOffline?: (
+    project: string,
+    offline: OfflineProject,
+    signal: AbortSignal | undefined,
+  ) => Promise<void>;
   /** May create networks of a release before compose does. */
   createNetworks?: (networks: readonly PlainNetwork[], signal: AbortSignal | undefined) => Promise<void>;
   /**
@@ -363,6 +370,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
    */
   async function prepareStart(dir: string, project: string, { signal }: ComposeOptions): Promise<number> {
     const model = await readPinnedModel(dir);
+    const offline = offlineProjectOf(model);
+    if (offline) await settings.prepareOffline?.(project, offline, signal);
     const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
     if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
     await settings.createNetworks?.(plainNetworksOf(model, project), signal);
@@ -470,9 +479,9 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         const withSecretMounts = secrets
           ? await withSecretsAsFiles(declared, consumer, secrets, signal)
           : declared;
-        const isPreview = (await readPreviewHosts(dir)) !== undefined;
-        const model = pinModel(withSecretMounts, { ...pinOptions, isPreview });
-        return isPreview ? withPreviewNetwork(model) : model;
+        const preview = await readPreviewMarker(dir);
+        const model = pinModel(withSecretMounts, { ...pinOptions, isPreview: preview !== undefined });
+        return preview ? withPreviewNetwork(model, preview.offline) : model;
       });
     },
 

@@ -1,8 +1,17 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
 import { retainedImageId, retainedImageName } from '../images/image-name.ts';
+import {
+  NO_EXTERNAL_DNS,
+  OFFLINE_KEY,
+  type OfflineProject,
+  offlineNetworkDefinition,
+  relayLinks,
+} from '../offline/model.ts';
+import { COPY_SUBNET } from '../offline/subnets.ts';
 import { isConfinedSecurityOption } from '../preview/service-rules.ts';
 import { IMAGE_LABEL, LOWEST_PRIORITY } from './pinned.ts';
 import { requiredSecretFiles } from './release-secrets.ts';
@@ -13,23 +22,6 @@ import type { SecretFile } from './secret-files.ts';
  * network. It cannot collide with an app's project, which never contains a "-".
  */
 export const COPY_PROJECT = 'covey-proof';
-
-/**
- * The interface of the copy's network. A host's firewall rules for tenants (`cvt-+`) match it too.
- */
-const BRIDGE = 'cvt-proof';
-
-/** Reserved for tests (RFC 2544). A subnet that Docker chose could be one that an app needs later. */
-const SUBNET = '198.18.254.0/24';
-
-/**
- * Docker before 25 gives an internal network a default route through the node, which leads to the
- * ports that live apps publish. The route is therefore pointed at an unused address.
- */
-const UNROUTED_IPAM = { aux_addresses: { DefaultGatewayIPv4: '198.18.254.254' } };
-
-/** From this major version on, an internal network has no default route and rejects a gateway. */
-const FIRST_DOCKER_WITHOUT_ROUTE = 25;
 
 /**
  * The service keys that the copy inherits unchanged. `isolateService` rewrites a few more. The
@@ -108,6 +100,13 @@ export interface CopyPaths {
   leaving?: ReadonlySet<string>;
 }
 
+interface IsolationOptions {
+  /** The services that get no container. */
+  stoppedServices?: readonly string[] | undefined;
+  /** If true, the copy can reach the hosts that the release allows for rehearsals. */
+  allowsHosts?: boolean | undefined;
+}
+
 export interface IsolatedCopy {
   /** The compose model to start. */
   config: unknown;
@@ -122,15 +121,14 @@ export interface IsolatedCopy {
 /**
  * Converts a pinned release into an isolated copy with its own project, network and volumes. Only
  * the node can reach the copy, and the copy can reach nothing.
- * @param stoppedServices the services that get no container
  */
 export function createIsolatedCopy(
   pinned: unknown,
   paths: CopyPaths,
-  dockerVersion: string,
-  stoppedServices: readonly string[] = [],
+  { stoppedServices = [], allowsHosts }: IsolationOptions = {},
 ): IsolatedCopy {
-  const hasDefaultRoute = Number.parseInt(dockerVersion, 10) < FIRST_DOCKER_WITHOUT_ROUTE;
+  const hosts = allowsHosts ? allowedHostsOf(pinned) : [];
+  const offline: OfflineProject = { key: 'default', network: COPY_PROJECT, subnet: COPY_SUBNET, hosts };
   const { services, volumes, secrets, configs, 'x-covey-source': source } = config.parse(pinned);
   const { tenant: _, ...sourceWithoutTenant } = source ?? {};
   const missing = new Set<string>();
@@ -159,7 +157,10 @@ export function createIsolatedCopy(
   const entries = Object.entries(services).map(([name, each]) => {
     const mounts = (each.volumes ?? []).map((one) => isolateMount(one, mapPath, missing));
     const declared = stoppedServices.includes(name) ? { ...each, scale: 0 } : each;
-    return [name, { ...isolateService(name, declared, paths, mapPath), volumes: mounts }];
+    return [
+      name,
+      { ...isolateService(name, declared, paths, mapPath, relayLinks(offline)), volumes: mounts },
+    ];
   });
   const copyVolumes = Object.entries(volumes ?? {}).map(([key, declared]) => {
     const device = paths.volumes.get(declared?.name ?? key);
@@ -170,14 +171,8 @@ export function createIsolatedCopy(
     config: {
       name: COPY_PROJECT,
       services: Object.fromEntries(entries),
-      networks: {
-        default: {
-          name: COPY_PROJECT,
-          internal: true,
-          driver_opts: { 'com.docker.network.bridge.name': BRIDGE },
-          ipam: { config: [{ subnet: SUBNET, ...(hasDefaultRoute && UNROUTED_IPAM) }] },
-        },
-      },
+      networks: { default: offlineNetworkDefinition(COPY_PROJECT) },
+      [OFFLINE_KEY]: offline,
       volumes: Object.fromEntries(copyVolumes),
       secrets: mapFileSources(secrets),
       configs: mapFileSources(configs),
@@ -213,6 +208,7 @@ function isolateService(
   declared: z.output<typeof service>,
   { project }: CopyPaths,
   mapPath: MapPath,
+  links: readonly string[],
 ): object {
   const { deploy, networks, network_mode: mode, labels, image, container_name: containerName } = declared;
   const inherited = Object.entries(declared).filter(([key]) => INHERITED_KEYS.includes(key));
@@ -232,8 +228,7 @@ function isolateService(
     ...(hasNoOwnNetwork
       ? { network_mode: mode }
       : { networks: { default: { aliases: [...new Set([...names, ...aliases])] } } }),
-    // Docker before 26 forwards DNS queries to external servers, even on an internal network.
-    ...(!hasNoOwnNetwork && { dns: ['127.0.0.1'] }),
+    ...(!hasNoOwnNetwork && { ...NO_EXTERNAL_DNS, ...(links.length > 0 && { external_links: links }) }),
     // Some services wait for others by failing and restarting. With `on-failure`, the copy still
     // stays down after the node reboots.
     restart: ['no', 'none'].includes(policy) ? 'no' : 'on-failure',

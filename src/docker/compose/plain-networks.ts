@@ -18,9 +18,15 @@ const plainNetworkSchema = z.strictObject({
 
 export interface PlainNetwork {
   name: string;
-  /** Includes the labels by which compose recognizes the network as the project's own. */
+  /** Includes the `composeNetworkLabels`. */
   labels: Record<string, string>;
 }
+
+/** Returns the labels by which compose recognizes a network as the project's own. */
+export const composeNetworkLabels = (project: string, key: string): Record<string, string> => ({
+  'com.docker.compose.project': project,
+  'com.docker.compose.network': key,
+});
 
 /**
  * Returns the networks of a model that covey can create in place of compose, to set their MTU. The
@@ -34,11 +40,6 @@ export function plainNetworksOf(model: unknown, project: string): PlainNetwork[]
     const isUsed = Object.values(services).some((service) => Object.hasOwn(service.networks ?? {}, key));
     // With "$", the name or a label is still to be interpolated.
     if (data === undefined || !isUsed || JSON.stringify(data).includes('$')) return [];
-    const labels = {
-      ...data.labels,
-      'com.docker.compose.project': project,
-      'com.docker.compose.network': key,
-    };
-    return [{ name: data.name, labels }];
+    return [{ name: data.name, labels: { ...data.labels, ...composeNetworkLabels(project, key) } }];
   });
 }

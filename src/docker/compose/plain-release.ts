@@ -7,7 +7,7 @@ import type { ModelSource } from './missing-values.ts';
 import { unescapeDollars } from './model.ts';
 import type { OpenedRelease, Redact, RunCompose } from './opened-release.ts';
 import { unpinModel } from './pinned.ts';
-import { readPreviewHosts, toPreviewModel } from './preview.ts';
+import { readPreviewMarker, toPreviewModel } from './preview.ts';
 import { envFileStamp, isPinnedRelease, writePinnedModel } from './release-files.ts';
 import { withoutSecretsAsFiles } from './release-secrets.ts';
 import { loadOnce } from './source-cache.ts';
@@ -31,8 +31,8 @@ export function openPlainRelease(
 
   async function toOwnModel(loaded: unknown): Promise<unknown> {
     const model = withoutAppliedSettings(loaded);
-    const hosts = (await isPinnedRelease(dir)) ? undefined : await readPreviewHosts(dir);
-    return hosts ? toPreviewModel(model, { hosts, project, dir }) : model;
+    const preview = (await isPinnedRelease(dir)) ? undefined : await readPreviewMarker(dir);
+    return preview ? toPreviewModel(model, { ...preview, project, dir }) : model;
   }
 
   const load = async (profiles = options.profiles) =>

@@ -4,9 +4,10 @@ import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
 import { ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
-import { readIfExists, writeIfChanged } from '../../lib/files.ts';
+import { pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { PREVIEW_NOTES, type PreviewModel, type PreviewNotes, previewModelSchema } from '../preview/model.ts';
 import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
+import { withOneInternalNetwork } from '../preview/offline.ts';
 import {
   allowKey,
   allowList,
@@ -20,19 +21,31 @@ import {
 import { previewServiceRule, readablePath } from '../preview/service-rules.ts';
 
 /** Host name of the app -> the host name that replaces it in the preview. */
-export type PreviewHosts = Readonly<Record<string, string>>;
+type PreviewHosts = Readonly<Record<string, string>>;
 
 /** The marker is inside `.git`, where no commit can create a file. */
 const MARKER_FILE = '.git/covey-trial.json';
 
-/** Marks a release directory, so that its compose model is loaded as a preview from now on. */
-export const markAsPreview = (dir: string, hosts: PreviewHosts): Promise<unknown> =>
-  writeIfChanged(posix.join(dir, MARKER_FILE), `${JSON.stringify(hosts)}\n`, { sync: true });
+/** This empty file exists if the preview has no outbound network. */
+const OFFLINE_MARKER_FILE = '.git/covey-offline';
 
-/** Returns the host names of a preview, or undefined if the release is not a preview. */
-export async function readPreviewHosts(dir: string): Promise<PreviewHosts | undefined> {
+interface PreviewMarker {
+  hosts: PreviewHosts;
+  offline?: boolean;
+}
+
+/** Marks a release directory, so that its compose model is loaded as a preview from now on. */
+export async function markAsPreview(dir: string, hosts: PreviewHosts, offline = false): Promise<void> {
+  if (offline) await writeIfChanged(posix.join(dir, OFFLINE_MARKER_FILE), '', { sync: true });
+  await writeIfChanged(posix.join(dir, MARKER_FILE), `${JSON.stringify(hosts)}\n`, { sync: true });
+}
+
+/** Returns undefined if the release is not a preview. */
+export async function readPreviewMarker(dir: string): Promise<PreviewMarker | undefined> {
   const text = await readIfExists(posix.join(dir, MARKER_FILE));
-  return text === undefined ? undefined : z.record(z.string(), z.string()).parse(JSON.parse(text));
+  if (text === undefined) return undefined;
+  const hosts = z.record(z.string(), z.string()).parse(JSON.parse(text));
+  return { hosts, offline: await pathExists(posix.join(dir, OFFLINE_MARKER_FILE)) };
 }
 
 /**
@@ -42,7 +55,7 @@ export async function readPreviewHosts(dir: string): Promise<PreviewHosts | unde
  */
 export function toPreviewModel(
   appModel: unknown,
-  { hosts, project, dir }: { hosts: PreviewHosts; project: string; dir: string },
+  { hosts, offline, project, dir }: PreviewMarker & { project: string; dir: string },
 ): unknown {
   const declared = previewModelSchema.parse(appModel);
   const { model, names } = withoutLiveNames(declared);
@@ -87,7 +100,12 @@ export function toPreviewModel(
     liveNames,
     ports: openPorts(declared),
   };
-  return { ...isolated, 'x-covey': { backup: { every: 'off' } }, [PREVIEW_NOTES]: notes };
+  const { rehearsal } = Object(declared['x-covey']);
+  return {
+    ...(offline ? withOneInternalNetwork(isolated, project) : isolated),
+    'x-covey': { backup: { every: 'off' }, ...(rehearsal && { rehearsal }) },
+    [PREVIEW_NOTES]: notes,
+  };
 }
 
 /** A preview has its own domains, and opens no ports. */

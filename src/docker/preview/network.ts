@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { tenantNetworkOf } from '../../access/people.ts';
+import { OFFLINE_KEY } from '../offline/model.ts';
 import { scopedName } from '../scoped-names.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from './model.ts';
+import { offlineNetworkOwner, removeOfflineSettings, withOfflineSettings } from './offline.ts';
 
 /** The key in a pinned file with the original names of the preview's external networks. */
 const PINNED_KEY = 'x-covey-preview';
@@ -21,20 +23,21 @@ const pinnedSchema = previewModelSchema.extend({
  * A preview's network is managed like a tenant's: created on demand, joined by Caddy, and removed
  * when unused. This is the name that stands for the tenant. No user name starts with "_".
  */
-const networkOwner = (project: string): string => `_preview-${project}`;
+const networkOwner = (project: string, offline: boolean): string =>
+  offline ? offlineNetworkOwner(project) : `_preview-${project}`;
 
 /**
  * Moves a pinned preview from the network that all apps share to a network of its own, where no
  * name or address leads to another app. Links the live app's names to the preview's own services.
  */
-export function withPreviewNetwork(pinned: unknown): unknown {
+export function withPreviewNetwork(pinned: unknown, offline = false): unknown {
   const { [PREVIEW_NOTES]: notes, ...model } = pinnedSchema.parse(pinned);
   const { names } = previewNotesSchema.parse(notes ?? {});
   const original: Record<string, string> = {};
   for (const [key, network] of Object.entries(model.networks ?? {})) {
     if (!network?.external) continue;
     original[key] = network.name ?? key;
-    network.name = tenantNetworkOf(networkOwner(model.name));
+    network.name = tenantNetworkOf(networkOwner(model.name, offline));
   }
   for (const service of Object.values(model.services)) {
     if (Object.keys(service.networks ?? {}).length === 0) continue;
@@ -49,7 +52,7 @@ export function withPreviewNetwork(pinned: unknown): unknown {
     );
     service.external_links = [...new Set([...existing, ...links])];
   }
-  return { ...model, [PINNED_KEY]: { networks: original } };
+  return { ...(offline ? withOfflineSettings(model) : model), [PINNED_KEY]: { networks: original } };
 }
 
 /** Restores the network names that `withPreviewNetwork` replaced. Other models are unchanged. */
@@ -63,6 +66,7 @@ export function withoutPreviewNetwork(pinned: unknown): unknown {
     delete service.labels?.[NETWORK_LABEL];
     if (Object.keys(service.labels ?? {}).length === 0) delete service.labels;
   }
+  removeOfflineSettings(model);
   return model;
 }
 
@@ -70,6 +74,6 @@ export function withoutPreviewNetwork(pinned: unknown): unknown {
 export function previewNetworkOwner(pinned: unknown): string | undefined {
   const { data } = pinnedSchema.safeParse(pinned);
   return data && Object.keys(data[PINNED_KEY]?.networks ?? {}).length > 0
-    ? networkOwner(data.name)
+    ? networkOwner(data.name, OFFLINE_KEY in data)
     : undefined;
 }

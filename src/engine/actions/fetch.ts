@@ -49,6 +49,8 @@ const schema = z.object({
   bounds: z.object({ repositories: z.array(z.string()), ran: z.array(z.string()) }).optional(),
   /** For a preview: each host of the original app -> the preview's host. */
   hosts: z.record(z.string(), z.string()).optional(),
+  /** For a preview: it gets no outbound network. */
+  offline: z.boolean().optional(),
   /** For an app with settings: the settings of this release. */
   settings: releaseSettingsSchema.optional(),
 });
@@ -63,6 +65,8 @@ export const fetchResult = z.object({
   isBounded: z.boolean().optional(),
   /** The node has stored `settings`. Older peers ignore that field. */
   hasSettings: z.boolean().optional(),
+  /** The node has applied `offline`. Older peers ignore that field. */
+  isOffline: z.boolean().optional(),
 });
 
 type FetchResult = z.output<typeof fetchResult>;
@@ -76,12 +80,13 @@ export const fetchStep = defineNodeStep({
   beforePlan: true,
   run: async (deps: FetchDeps, action, options): Promise<FetchResult> => {
     const fetched = await fetchRelease(deps, withUploadAddress(action), options);
-    if (action.hosts) await markAsPreview(action.folder, action.hosts);
+    if (action.hosts) await markAsPreview(action.folder, action.hosts, action.offline);
     if (action.settings) await writeReleaseSettings(action.folder, action.settings);
     return {
       ...fetched,
       ...(action.bounds && { isBounded: true }),
       ...(action.settings && { hasSettings: true }),
+      ...(action.offline && { isOffline: true }),
     };
   },
 

@@ -13,7 +13,7 @@ import { formatPolicyViolation, policyViolationError } from '../../app/tenant/vi
 import { assertServiceJson } from '../../consul/service-rules.ts';
 import { findEscapingPaths, openCheckout } from '../../docker/compose/checkout.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
-import { readPreviewHosts } from '../../docker/compose/preview.ts';
+import { readPreviewMarker } from '../../docker/compose/preview.ts';
 import {
   findFilePaths,
   readReleaseFile,
@@ -209,7 +209,8 @@ export async function checkPreview(options: {
   nodes: readonly string[] | undefined;
 }): Promise<Problem[]> {
   const { releaseDir, config, release, nodes = [] } = options;
-  if ((await readPreviewHosts(releaseDir)) === undefined) return [];
+  const preview = await readPreviewMarker(releaseDir);
+  if (preview === undefined) return [];
   const model = previewModelSchema.parse(await config());
   if (model[PREVIEW_NOTES] === undefined) return [];
   const notes = previewNotesSchema.parse(model[PREVIEW_NOTES]);
@@ -220,7 +221,7 @@ export async function checkPreview(options: {
   const refusals = [
     ...notes.refusals,
     ...links.map((path) => `.${path.slice(releaseDir.length)} is a symbolic link out of the repository`),
-    ...liveEndpoints(model, notes, nodes),
+    ...(preview.offline ? [] : liveEndpoints(model, notes, nodes)),
     ...foreignUpstreams(release),
     ...(await scriptsUsing(releaseDir, notes.liveNames)),
   ];

@@ -36,6 +36,7 @@ export function addFetch(
   const fetch = { kind: 'fetch', folder: releaseDir, project, repo, branch, commit, from, hosts } as const;
   steps.add(node, `fetch ${describeCode(commit, record.settings)} from ${from}`, {
     ...fetch,
+    ...(trial?.offline && { offline: true }),
     ...(settings && { settings }),
   });
 }

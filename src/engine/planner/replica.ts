@@ -30,6 +30,7 @@ export function releaseCopyActions(
       commit,
       from: master,
       hosts: trial?.hosts,
+      ...(trial?.offline && { offline: true }),
       ...(settings && { settings }),
     },
     build: {

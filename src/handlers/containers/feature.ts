@@ -1,5 +1,6 @@
 import { CRON_PREFIX } from '../../app/keys.ts';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
+import { PEER_CONTAINER } from '../../docker/containers.ts';
 import { containerSteps } from '../../engine/actions/table.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Core, Feature } from '../feature.ts';
@@ -24,8 +25,6 @@ import { createSidecarConnector } from './port-forward/sidecar-connection.ts';
 import { createNodeSavedLogs } from './previous/node-saved-logs.ts';
 import { previousLogsHandler } from './previous/previous-logs.ts';
 import { CONTAINER_ACCESS_RULES } from './rules.ts';
-
-const PEER_CONTAINER = 'covey-peer';
 
 export interface ContainersFeature extends Feature {
   runCopy: RunCopy;

@@ -35,7 +35,7 @@ export interface ReleasesFeature extends Feature {
 export function releasesFeature(
   core: Core,
   { files }: SecretsFeature,
-  { tenants }: TenantsFeature,
+  { tenants, prepareOffline }: TenantsFeature,
   { pace }: VolumesFeature,
 ): ReleasesFeature {
   const { config, docker, peers, cluster, assembled } = core;
@@ -59,6 +59,7 @@ export function releasesFeature(
     variables: files.variables,
     driver: config.driver.name,
     joinNetwork: tenants.join,
+    prepareOffline,
     createNetworks: (networks, signal) => docker.createLowMtuNetworks(networks, { signal }),
   });
   const compose = composeWithRemovalHook(plainCompose, async (target) => {

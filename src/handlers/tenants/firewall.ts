@@ -2,6 +2,7 @@ import { isTenantNetwork } from '../../access/people.ts';
 import { additionalNodes } from '../../app/definition/balanced.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { Engine } from '../../docker/engine.ts';
+import { isOfflineProxyNetwork } from '../../docker/preview/offline.ts';
 import { type Check, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -103,7 +104,8 @@ export function tenantFirewallCheck(deps: {
    */
   async function isPeerReachable(signal: AbortSignal): Promise<boolean> {
     const { state, aliases = {} } = (await engine.container(caddy, { signal })) ?? {};
-    const network = state === 'running' && Object.keys(aliases).find(isTenantNetwork);
+    const isOnline = (name: string) => isTenantNetwork(name) && !isOfflineProxyNetwork(name);
+    const network = state === 'running' && Object.keys(aliases).find(isOnline);
     const gateway = network && (await engine.gateway(network, { signal }));
     if (!gateway) return false;
     const { exitCode } = await engine.exec(caddy, ['nc', '-z', '-w', '2', gateway, `${port}`], { signal });

@@ -1,6 +1,8 @@
 import { isTenantNetwork, tenantNetworkOf } from '../../access/people.ts';
 import { tenantBridgeName } from '../../docker/compose/tenancy.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import { offlineBridgeName } from '../../docker/offline/model.ts';
+import { isOfflineProxyNetwork } from '../../docker/preview/offline.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
@@ -105,8 +107,11 @@ export function createTenantNetworks({
       const network = tenantNetworkOf(tenant);
       const work = async () => {
         requestedAt.set(network, Date.now());
+        const options = isOfflineProxyNetwork(network)
+          ? { bridge: offlineBridgeName(network), offline: {} }
+          : { bridge: tenantBridgeName(network) };
         if (!(await engine.networks({ signal })).includes(network))
-          await engine.createNetwork(network, { bridge: tenantBridgeName(network), signal });
+          await engine.createNetwork(network, { ...options, signal });
         await connectCaddy(network, signal);
       };
       return serialized(work, signal);

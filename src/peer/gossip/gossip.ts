@@ -25,6 +25,7 @@ import {
   CONSUL_ROLE_CAPABILITY,
   DATA_FILES_CAPABILITY,
   LEASE_CONFIRMATION_CAPABILITY,
+  OFFLINE_PREVIEW_CAPABILITY,
   PROXY_TLS_CAPABILITY,
   REHEARSAL_CAPABILITY,
 } from '../../observed/facts.ts';
@@ -90,6 +91,7 @@ export function createNodeGossip(deps: {
       DATA_FILES_CAPABILITY,
       LEASE_CONFIRMATION_CAPABILITY,
       REHEARSAL_CAPABILITY,
+      OFFLINE_PREVIEW_CAPABILITY,
     ],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),

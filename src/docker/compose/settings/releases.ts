@@ -14,7 +14,7 @@ import { type LoadOptions, loadComposeModel } from '../load-model.ts';
 import { serializeModel, unescapeDollars } from '../model.ts';
 import type { OpenedRelease, Redact, RunCompose, RunnableModel } from '../opened-release.ts';
 import { declaredImagesOf, PINNED_FILE } from '../pinned.ts';
-import { readPreviewHosts, toPreviewModel } from '../preview.ts';
+import { readPreviewMarker, toPreviewModel } from '../preview.ts';
 import {
   ENV_FILE,
   isPinnedRelease,
@@ -100,11 +100,11 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
   async function loadSource(set: VariableSet | undefined) {
     const variables = set?.variables ?? [];
     const opened = await openProject({ root: dir, project, driver, release, variables, isLocal, call });
-    const hosts = isLocal ? undefined : await readPreviewHosts(dir);
+    const preview = isLocal ? undefined : await readPreviewMarker(dir);
     const fileContext = valueFileContext(opened, set);
     const load = async (otherProfiles?: readonly string[]): Promise<ProjectModel> => {
       const model = await opened.load(otherProfiles);
-      const isolated = hosts && toPreviewModel(model, { hosts, project, dir });
+      const isolated = preview && toPreviewModel(model, { ...preview, project, dir });
       const summarized = isolated && { [SUMMARY_KEY]: model[SUMMARY_KEY], ...Object(isolated) };
       return withValueFileNames(projectModelSchema.parse(summarized ?? model), fileContext);
     };

@@ -196,6 +196,7 @@ export async function resolveDeployRequest(
       commit: spec.commit || uploaded,
       from: '',
       hosts: preview?.hosts,
+      ...(preview?.offline && { offline: true }),
       ...(releaseSettings && {
         settings: { ...releaseSettings, ...(spec.acceptDefaults && { acceptDefaults: true }) },
       }),

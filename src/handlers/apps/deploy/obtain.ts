@@ -54,6 +54,10 @@ export async function obtainRelease(input: ObtainReleaseInput): Promise<Obtained
       if (fetch.bounds && !result.isBounded && !fetch.bounds.ran.includes(result.commit))
         throw tenantPolicyUnsupportedError(node);
       if (fetch.settings && !result.hasSettings) throw settingsUnsupportedError(node);
+      if (fetch.offline && !result.isOffline)
+        throw new CoveyError('refused', `The version of covey on ${node} cannot run an offline preview.`, {
+          hint: 'Finish the upgrade of the cluster.',
+        });
       return result;
     } catch (thrown) {
       const error = asCoveyError(thrown);

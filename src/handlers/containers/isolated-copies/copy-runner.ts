@@ -8,6 +8,7 @@ import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
 import { exclusiveAnonymousVolumes } from '../../../docker/containers.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { retainedImageRepository } from '../../../docker/images/image-name.ts';
+import { removeRelays } from '../../../docker/offline/relay.ts';
 import { selectDrillSites } from '../../../drill/sites.ts';
 import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts';
 import { isServerError, upstreamKeyOf } from '../../../engine/actions/readiness/baseline.ts';
@@ -87,6 +88,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       ...(await engine.volumes({ project: COPY_PROJECT, signal })),
     ])
       await engine.removeVolume(volume, { signal });
+    await removeRelays(engine, COPY_PROJECT, { signal });
     await engine.removeNetworks(COPY_PROJECT, { signal });
     for (const name of await engine.imageNames(retainedImageRepository(COPY_PROJECT), { signal }))
       await engine.untagImage(name, { signal });

@@ -73,6 +73,8 @@ export interface CopySource {
    * `volumesDir` contains a directory for each replicated volume, under the volume's full name.
    */
   beforeStart?(copy: { releaseDir: string; volumesDir: string }, options: CopyOptions): Promise<void>;
+  /** If true, the copy can reach the hosts in `x-covey.rehearsal.allow-hosts` of its release. */
+  allowsHosts?: boolean;
   /** The tenant whose disk limit applies to the copy. Its time is limited too. */
   tenant?: Tenant | undefined;
   load(workspace: CopyWorkspace, signal: AbortSignal): Promise<CopyContents>;

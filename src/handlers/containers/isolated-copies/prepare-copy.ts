@@ -81,8 +81,11 @@ export async function prepareCopy(
     release: { original: originalDir, copy: releaseDir },
     volumes: new Map(volumes.map((volume) => [volume, volumePath(volume)])),
   };
-  const { version } = await engine.version({ signal });
-  const copy = createIsolatedCopy(model, locations, version, contents.stoppedServices);
+  const { allowsHosts } = source;
+  const copy = createIsolatedCopy(model, locations, {
+    stoppedServices: contents.stoppedServices,
+    allowsHosts,
+  });
   // A missing image is fetched from another node when the copy starts.
   for (const [copyImage, savedImage] of copy.images) {
     const currentImage = retainedImageName(projectOf(app), retainedImageId(savedImage) ?? '');

@@ -29,13 +29,6 @@ socket.on('error', () => exitAfterOutput(failureStatus));
 process.on('SIGTERM', () => process.exit(1));
 `;
 
-/** The peer's image has the labels of covey's own compose project. */
-const SIDECAR_LABELS = {
-  'com.docker.compose.project': '',
-  'com.docker.compose.service': '',
-  'com.docker.compose.oneoff': 'True',
-};
-
 export type ConnectThroughSidecar = (
   container: Container,
   target: ForwardTarget,
@@ -79,7 +72,7 @@ export function createSidecarConnector(deps: {
         target: id,
         image: await relayImage(signal),
         argv: ['node', '--eval', RELAY_SCRIPT, `${target.port}`],
-        labels: { ...SIDECAR_LABELS, ...labels },
+        labels,
       });
       return engine.startAttached(name, { signal, tty: false });
     });

@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
@@ -8,11 +6,10 @@ import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
 import { tenantNetworkOf } from '../../../../src/access/people.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
-import { COPY_PROJECT, createIsolatedCopy } from '../../../../src/docker/compose/isolated-copy.ts';
 import { markAsPreview } from '../../../../src/docker/compose/preview.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
-import { compose, dir, dockerConfig, project, useCompose, write } from '../compose-fixture.ts';
+import { dir, dockerConfig, project, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
 beforeAll(async () => {
@@ -63,40 +60,5 @@ it('a preview uses its own database and uploads, whatever the live app calls the
   } finally {
     await onNode.down(dir, project, { removeVolumes: true });
     if (network) await engine.removeNetwork(network);
-  }
-});
-
-it('a test restore cannot connect to a port of the node, and the node still reaches it', async () => {
-  // The node's address on a network of this test stands for the address of a published port.
-  await runCommand('docker', ['network', 'create', project]);
-  onTestFinished(() => engine.removeNetwork(project));
-  const address = (await engine.gateway(project)) ?? '';
-  await using live = createServer((socket) => socket.destroy()).listen(0, address);
-  await once(live, 'listening');
-  const { port } = live.address() as AddressInfo;
-  const serve = ['node', '-e', "http.createServer((_, response) => response.end('copy')).listen(80)"];
-  const paths = {
-    project,
-    release: { original: dir, copy: dir },
-    volumes: new Map(),
-    secrets: dir,
-    emptyFile: '',
-  };
-  const { config } = createIsolatedCopy(
-    { services: { web: { ...idle, command: serve } } },
-    paths,
-    (await engine.version()).version,
-  );
-  await write('compose.yaml', JSON.stringify(config));
-  try {
-    await compose.up(dir, COPY_PROJECT);
-    const [web] = await engine.containers({ project: COPY_PROJECT });
-    const connect = `net.connect(${port}, '${address}', () => console.log('connected')).on('error', ({ code }) => console.log(code))`;
-    expect(await node(web?.id ?? '', connect)).toMatch(/^E(HOST|NET)UNREACH$/);
-    await expect
-      .poll(async () => (await fetch(`http://${web?.networks[COPY_PROJECT]}`)).text(), { timeout: 30_000 })
-      .toBe('copy');
-  } finally {
-    await compose.down(dir, COPY_PROJECT);
   }
 });

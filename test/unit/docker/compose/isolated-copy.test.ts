@@ -20,7 +20,7 @@ interface Model {
 
 /** Returns the isolated copy of a model with the service `web` and the top-level keys in `rest`. */
 function copied(web: object, rest: object = {}) {
-  const copy = createIsolatedCopy({ name: 'shopmaster', services: { web }, ...rest }, paths, '26.1.5');
+  const copy = createIsolatedCopy({ name: 'shopmaster', services: { web }, ...rest }, paths);
   const config = copy.config as Model;
   return { ...copy, config, web: config.services.web ?? {} };
 }
@@ -126,7 +126,7 @@ it('has its own secret files in memory', () => {
     secrets: { key: { external: true } },
   };
   const pinned = withSecretFiles(model, { directory: '/run/covey-secrets', project: 'shopmaster' });
-  const copy = createIsolatedCopy(pinned, paths, '26.1.5');
+  const copy = createIsolatedCopy(pinned, paths);
   const path = '/run/covey-secrets/covey-proof/0-0-444/key';
   expect(copy.secrets).toMatchObject([{ path, name: 'key' }]);
   expect((copy.config as Model).services.web?.volumes).toMatchObject([{ type: 'bind', source: path }]);
@@ -136,11 +136,10 @@ it('has its own secret files in memory', () => {
 it('does not follow a symbolic link out of the release', () => {
   const source = '/deploy/shop-1/uploads';
   const model = { services: { web: { volumes: [{ type: 'bind', source, target: '/uploads' }] } } };
-  const copy = createIsolatedCopy(
-    model,
-    { ...paths, leaving: new Set(['/store/proof/release/shop-1/uploads']) },
-    '26.1.5',
-  );
+  const copy = createIsolatedCopy(model, {
+    ...paths,
+    leaving: new Set(['/store/proof/release/shop-1/uploads']),
+  });
   expect((copy.config as Model).services.web?.volumes).toEqual([{ type: 'volume', target: '/uploads' }]);
   expect(copy.missing).toEqual([source]);
 });
@@ -148,16 +147,6 @@ it('does not follow a symbolic link out of the release', () => {
 it('drops security options that expose the node', () => {
   const { web } = copied({ security_opt: ['systempaths=unconfined', 'no-new-privileges:true'] });
   expect(web.security_opt).toEqual(['no-new-privileges:true']);
-});
-
-it.each([
-  ['20.10.24+dfsg1', true],
-  ['24.0.9', true],
-  ['25.0.0', false],
-  ['28.5.2', false],
-])('on Docker %s the network of a copy has a dead-end gateway: %s', (version, expected) => {
-  const { config } = createIsolatedCopy({ services: {} }, paths, version);
-  expect(JSON.stringify(config).includes('DefaultGatewayIPv4')).toBe(expected);
 });
 
 it('mounts a data file from the restored volume, and not through the link to the live one', () => {
@@ -170,8 +159,10 @@ it('mounts a data file from the restored volume, and not through the link to the
 });
 
 it('starts no container of a stopped service, and uses a subnet that no app needs', () => {
-  const { config } = createIsolatedCopy({ services: { web: {}, worker: {} } }, paths, '26.1.5', ['worker']);
-  const { services, networks } = config as Model;
+  const { config } = createIsolatedCopy({ services: { web: {}, worker: {} } }, paths, {
+    stoppedServices: ['worker'],
+  });
+  const { services } = config as Model;
   expect([services.web?.scale, services.worker?.scale]).toEqual([undefined, 0]);
-  expect(networks.default).toHaveProperty('ipam', { config: [{ subnet: '198.18.254.0/24' }] });
+  expect(config).toHaveProperty('x-covey-offline.subnet', '198.18.254.0/24');
 });

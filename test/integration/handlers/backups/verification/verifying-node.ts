@@ -64,6 +64,7 @@ export async function verifyingNode(
     version: async () => ({ version: '26.1.5', api: '1.45' }),
     containers: async () => docker.containers,
     volumes: async () => [],
+    containersByNetwork: async () => new Map(),
     removeNetworks: async (project: string) => void docker.removed.push(project),
     removeContainer: async () => {
       copy.text = undefined;
