@@ -8,8 +8,11 @@ const cronRunSchema = z.looseObject({
   at: z.number(),
   /** Why the run failed. */
   error: z.string().optional(),
-  /** Updates only: the newer images that failed to start and are not deployed again. */
+  /** Updates only: the newer images that have failed and are not deployed again. */
   tried: z.string().optional(),
+  /** Updates only: why the images in `tried` failed, and whether that was in their rehearsal. */
+  triedError: z.string().optional(),
+  triedInRehearsal: z.boolean().optional(),
   /** Updates only: start of the first of the consecutive failed runs, in unix milliseconds. */
   failingSince: z.number().optional(),
   /** Updates only: when the failed run is retried, in unix milliseconds. */
@@ -17,6 +20,9 @@ const cronRunSchema = z.looseObject({
 });
 
 export type CronRun = z.output<typeof cronRunSchema>;
+
+/** The newer images that a scheduled update has given up on. */
+export type FailedImages = Pick<CronRun, 'tried' | 'triedError' | 'triedInRehearsal'>;
 
 /** The value of `covey/cron/APP`: the last run of each cron job, by name. */
 export const cronRunsSchema = z.record(z.string(), cronRunSchema);

@@ -60,6 +60,9 @@ export const OPERATIONS_PREFIX = 'covey/history/';
 /** The last runs of each app's cron jobs, by app name. */
 export const CRON_PREFIX = 'covey/cron/';
 
+/** When the newer images of each app with a minimum age were first seen, by app name. */
+export const IMAGE_AGE_PREFIX = 'covey/image-ages/';
+
 /** Each node's lease on its apps with automatic failover, by node name. */
 export const LEASE_PREFIX = 'covey/lease/';
 

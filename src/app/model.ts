@@ -23,6 +23,8 @@ export interface AppModel {
    * provides the variables. Otherwise, CADDYFILE, HAPROXY and the volume driver are written by hand.
    */
   adaptsProject: boolean;
+  /** The scheduled updates of the compose file are rehearsed, unless it specifies otherwise. */
+  rehearsesUpdates: boolean;
   /** The app could only be created when every node had at least version 0.3.0. */
   provesNodeSupport: boolean;
 }
@@ -35,6 +37,7 @@ export function appModelOf({ settings }: { readonly settings?: object | null | u
     inspectsData: isSet,
     isPlacedByCovey: isSet,
     adaptsProject: isSet,
+    rehearsesUpdates: isSet,
     provesNodeSupport: isSet,
   };
 }

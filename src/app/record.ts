@@ -12,6 +12,7 @@ import { previewSchema } from './preview.ts';
 import { protectionRuleSchema } from './protection.ts';
 import { protectionGoalSchema } from './protection-goal.ts';
 import { appSettingsSchema } from './settings/settings.ts';
+import { updateOverridesSchema } from './update-schedule.ts';
 
 /** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
 const text = z.string();
@@ -62,8 +63,10 @@ export const recordSchema = z.looseObject({
   takeover: takeoverSchema.nullish(),
   /** The cron jobs, which run on the master. Absent or null if there are none. */
   cron: z.array(cronSchema).nullish(),
-  /** The schedule for image updates. If absent or null, images are updated only on request. */
+  /** The compose file's `x-covey.update`. `updateScheduleOf` returns the schedule in effect. */
   update: updateSchema.nullish(),
+  /** Set by `covey app update --schedule`. Deploys and rollbacks carry the field over. */
+  update_overrides: updateOverridesSchema.nullish(),
   /** The follow options from the compose file. Absent or null if it has none. */
   follow: followingSchema.nullish(),
   /**

@@ -10,6 +10,7 @@ export const DEPLOY_REQUEST_DEFAULTS = {
   fromReplica: false,
   sameCommit: false,
   newestImages: false,
+  imageDigests: [],
   trial: null,
   noSlave: false,
   discardWrites: false,

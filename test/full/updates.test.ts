@@ -1,9 +1,23 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readFile } from 'node:fs/promises';
+import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
 import type { AppImage__Output as AppImage } from '../../src/generated/covey/v1/AppImage.ts';
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
-import { covey, deploy, destroy, must, type PublishedApp, publish, requestVia } from '../e2e/support.ts';
+import {
+  covey,
+  deploy,
+  destroy,
+  eventually,
+  must,
+  type PublishedApp,
+  publish,
+  record,
+  requestVia,
+  runOn,
+} from '../e2e/support.ts';
 import { startTraffic } from '../e2e/traffic.ts';
+import { createLaptop, removeApp } from '../e2e/up/laptop.ts';
+import { startMailServer } from '../support/mail-server.ts';
 
 const HOST = 'updates.lab';
 const BASE = `${REGISTRY}/base:1`;
@@ -104,3 +118,105 @@ it('a newer image in the registry is reported and deployed, and the update is un
   expect(broken.exitCode).not.toBe(0);
   expect([await served(), await lastOperation()]).toEqual(['two', 'update failed']);
 });
+
+it('a scheduled update deploys a good image, mails the failure of a broken one, and lets a young one wait', async () => {
+  await using cleanup = new AsyncDisposableStack();
+  const laptop = await createLaptop();
+  cleanup.defer(laptop.remove);
+  const [, gateway = ''] = /via (\S+)/.exec(await must('node1', 'ip', 'route', 'show', 'default')) ?? [];
+  const mail = await startMailServer({ authOptional: true, disabledCommands: ['STARTTLS'] }, gateway);
+  cleanup.defer(mail.close);
+  const hook = {
+    url: `smtp://${gateway}:${mail.port}`,
+    plaintext: true,
+    from: 'c@lab.test',
+    to: 'ops@lab.test',
+  };
+  await laptop.write('.', { 'hook.yml': JSON.stringify(hook) });
+  await laptop.covey('.', 'cluster', 'config', 'set', 'webhooks.updates', '--file', 'hook.yml');
+  cleanup.defer(
+    async () => void (await laptop.covey('.', 'cluster', 'config', 'remove', 'webhooks.updates')),
+  );
+  const mailed = () => mail.received.map(({ text }) => text).join('\n');
+  onTestFailed(() => void process.stderr.write(mailed()));
+
+  const imageOf = (name: string) => `${REGISTRY}/${name}:1`;
+  const cli = (...args: string[]) => laptop.covey('.', 'app', ...args);
+  const inspect = async (container: string, format: string) =>
+    (await runOn('node1', ['docker', 'inspect', '--format', format, container])).stdout;
+  const stampOf = async (container: string) =>
+    /STAMP=(\w+)/.exec(await inspect(container, '{{.Config.Env}}'))?.[1];
+  const startOf = (container: string) => inspect(container, '{{.Id}} {{.State.StartedAt}}');
+  const isLive = (container: string, stamp: string) =>
+    eventually(
+      () => stampOf(container),
+      (found) => found === stamp,
+      150_000,
+    );
+  const server = await readFile(new URL('../e2e/app/server.pl', import.meta.url), 'utf8');
+  const withTool = (name: string) =>
+    `  tool: {image: "${imageOf(name)}", command: [sleep, infinity], init: true}\n`;
+  const apps = { broken: '', good: withTool('good'), young: withTool('unchanged') };
+  for (const name of [...Object.keys(apps), 'unchanged']) await pushImage(imageOf(name), 'STAMP=one');
+  cleanup.defer(async () => void (await Promise.all(Object.keys(apps).map(removeApp))));
+  const create = async ([name, tool]: [string, string]) => {
+    await laptop.write(name, {
+      'compose.yaml': `services:\n  web: {build: ., ports: ["80:8000"], volumes: ["data:/data"]}\n${tool}volumes: {data: {}}\n`,
+      Dockerfile: `FROM ${imageOf(name)}\nCOPY server.pl /\nCMD ["perl", "/server.pl"]\n`,
+      'server.pl': server,
+    });
+    await laptop.covey(
+      name,
+      'up',
+      '--domain',
+      `${name}.up.lab`,
+      '--master',
+      'node1',
+      '--slave',
+      'node2',
+      '--yes',
+    );
+  };
+  await Promise.all(Object.entries(apps).map(create));
+  const untouched = () => Promise.all(['broken-web-1', 'young-tool-1'].map(startOf));
+  const before = await untouched();
+
+  // With this variable, Perl exits at once.
+  await pushImage(imageOf('broken'), 'PERL5OPT=-MNoSuchModule');
+  await pushImage(imageOf('good'), 'STAMP=two');
+  await pushImage(imageOf('young'), 'STAMP=two');
+  const schedule = async (name: string) => {
+    await cli(
+      'update',
+      name,
+      '--schedule',
+      '* * * * *',
+      '--zone',
+      'Europe/Paris',
+      ...(name === 'young' ? ['--min-age', '1d'] : []),
+    );
+  };
+  await Promise.all(Object.keys(apps).map(schedule));
+  expect(await cli('outdated', 'young')).toContain('newer, too young until');
+  const seenBy = Date.now();
+  expect(await cli('show', 'young')).toContain(
+    'at "* * * * *" (Europe/Paris), after a rehearsal, with images at least 1 d old',
+  );
+
+  await Promise.all([isLive('good-web-1', 'two'), isLive('good-tool-1', 'two')]);
+  expect(await stampOf('young-web-1')).toBe('one');
+
+  // The tag moves on, and only its earlier image is old enough.
+  await pushImage(imageOf('young'), 'STAMP=three');
+  await cli('update', 'young', '--min-age', `${Math.floor((Date.now() - seenBy) / 2_000)}s`);
+  await isLive('young-web-1', 'two');
+
+  await expect
+    .poll(mailed, { timeout: 180_000 })
+    .toMatch(/of broken failed.*failed the rehearsal.*NoSuchModule/);
+  expect(await untouched()).toEqual(before);
+  expect((await cli('outdated', 'good')).match(/up to date$/gm)).toHaveLength(2);
+  await cli('update', 'good', '--schedule', 'off', '--wait');
+  await laptop.covey('.', 'rollback', 'good', '--code-only', '--yes');
+  expect(await record('good')).toMatchObject({ update_overrides: { schedule: 'off' } });
+}, 540_000);

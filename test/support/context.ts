@@ -2,6 +2,7 @@ import {
   CRON_PREFIX,
   FAILOVER_TEST_PREFIX,
   FOLLOW_PREFIX,
+  IMAGE_AGE_PREFIX,
   MAINTENANCE_PREFIX,
   REHEARSAL_PREFIX,
 } from '../../src/app/keys.ts';
@@ -20,6 +21,7 @@ export const APP_KEY_PREFIXES = [
   FOLLOW_PREFIX,
   FAILOVER_TEST_PREFIX,
   REHEARSAL_PREFIX,
+  IMAGE_AGE_PREFIX,
 ];
 
 /** The dependencies of all handlers, so that one fake can be passed to several of them. */

@@ -1,5 +1,6 @@
 import { Cron } from 'croner';
 import { z } from 'zod';
+import { parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { refineWith } from './refine.ts';
 
@@ -33,8 +34,23 @@ const scheduleFields = {
 };
 
 /** The schedule for image updates: `x-covey.update` in the compose file, and its stored form. */
-export const updateExtension = z.strictObject(scheduleFields);
-export const updateSchema = z.looseObject({ schedule: z.string(), timezone: z.string() });
+export const updateExtension = z
+  .strictObject({
+    ...scheduleFields,
+    'min-age': z
+      .string({ error: 'must be an interval, such as "3d"' })
+      .superRefine(refineWith(parseInterval))
+      .optional()
+      .describe('The time for which a newer image waits before it is deployed, such as "3d".'),
+    rehearse: z.boolean().optional().describe('Whether each update is rehearsed first.'),
+  })
+  .transform(({ 'min-age': minAge, ...others }) => ({ ...others, ...(minAge && { min_age: minAge }) }));
+export const updateSchema = z.looseObject({
+  schedule: z.string(),
+  timezone: z.string(),
+  min_age: z.string().optional(),
+  rehearse: z.boolean().optional(),
+});
 
 /** A command to run in a container: a line for its `sh`, or a list of arguments. */
 export const commandExtension = z.union(
@@ -86,14 +102,18 @@ export function parseCronJobs(
 }
 
 /** Returns the time of the next run after `from`. Both are unix milliseconds. */
-export function nextRun({ schedule, timezone }: z.output<typeof updateSchema>, from: number): number {
+export function nextRun(
+  { schedule, timezone }: Pick<CronJob, 'schedule' | 'timezone'>,
+  from: number,
+): number {
   return createCron(schedule, timezone).nextRun(new Date(from))?.getTime() ?? Number.POSITIVE_INFINITY;
 }
 
 const createCron = (schedule: string, timezone?: string) =>
   new Cron(schedule, { mode: '5-part', paused: true, ...(timezone && { timezone }) });
 
-function assertSchedule(text: string): void {
+/** @throws CoveyError `invalid` */
+export function assertSchedule(text: string): void {
   let next: Date | null;
   try {
     next = createCron(text).nextRun();
@@ -104,7 +124,8 @@ function assertSchedule(text: string): void {
   if (next === null) throw new CoveyError('invalid', `The schedule "${text}" never matches a date.`);
 }
 
-function assertTimezone(text: string): void {
+/** @throws CoveyError `invalid` */
+export function assertTimezone(text: string): void {
   try {
     new Intl.DateTimeFormat('en', { timeZone: text });
   } catch (cause) {

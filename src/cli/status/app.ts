@@ -7,6 +7,7 @@ import type { SettingsReply__Output as SettingsReply } from '../../generated/cov
 import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { updateScheduleText } from '../../lib/update-schedule-text.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
@@ -72,6 +73,7 @@ function recordText(
   const fields = [
     ...sourceFields(record),
     ['auto-deploy', followText(record)],
+    ['updates', record.updates ? updateScheduleText(record.updates) : ''],
     ['owner', record.owner],
     ['limits', limitsText(record)],
     ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (unreachable)`]),
@@ -80,7 +82,7 @@ function recordText(
     ['stopped', stopText(record)],
     ['deployed', formatDeployTime(record.deployDate)],
     ['deploy id', record.deployId],
-    ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
+    ['outdated', outdated.map(outdatedImageText).join(', ')],
     ['generation', String(record.generation)],
     ['sites', record.urls.join(' ')],
     ['protected', protectionsText(record.protections)],
@@ -92,6 +94,10 @@ function recordText(
     .filter(([, value]) => value !== '')
     .map(([title = '', value = '']) => `  ${title.padEnd(12)}${sanitizeLine(value)}`);
   return [sanitizeLine(record.name), ...lines].join('\n');
+}
+
+function outdatedImageText({ service, image, waitsUntil }: AppReply['outdated'][number]): string {
+  return `${image} (${service}${waitsUntil ? `, too young until ${formatUtcTime(waitsUntil, '?')}` : ''})`;
 }
 
 /** Example: `as alice, except during 08:00-18:00 UTC. Commit d75f3884f7 is waiting: REASON.` */

@@ -4,7 +4,7 @@ import type { OutdatedReply__Output as OutdatedReply } from '../../generated/cov
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
-import { formatTable, formatTitledList } from '../output.ts';
+import { formatTable, formatTitledList, formatUtcTime } from '../output.ts';
 import { pastableCommand } from '../suggestions.ts';
 
 const help = `
@@ -61,7 +61,15 @@ function imageCell({ image, base }: AppImage): string {
 /** Twelve characters are enough to distinguish digests. */
 const shortDigest = (digest: string): string => digest.replace('sha256:', '').slice(0, 12) || '?';
 
-function registryCell({ newest, running, outdated: isOutdated, pinned, error }: AppImage): string {
+function registryCell({
+  newest,
+  running,
+  outdated: isOutdated,
+  pinned,
+  error,
+  waitsUntil,
+}: AppImage): string {
+  if (waitsUntil) return `${shortDigest(newest)}, newer, too young until ${formatUtcTime(waitsUntil, '?')}`;
   if (isOutdated) return `${shortDigest(newest)}, newer`;
   if (pinned) return 'pinned by digest';
   if (error === '' && newest !== '' && running !== '' && newest !== running)

@@ -1,3 +1,4 @@
+import { mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import { isDigestReference, shortImageName } from '../images/image-name.ts';
@@ -50,6 +51,8 @@ const BASE_IMAGE_LINE = /^#\d+ (?:\[[^\]]*\] )?FROM (\S+?)(?:@(sha256:[0-9a-f]{6
  */
 const IMAGE_REFERENCE = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|\bfrom=([^\s,]+)/gim;
 
+const STAGE_NAME = /^[ \t]*FROM[ \t].*[ \t]AS[ \t]+(\S+)/gim;
+
 const ARG_INSTRUCTION = /^[ \t]*ARG[ \t]+(.+)$/gim;
 const ARG_ASSIGNMENT = /(\w+)=("[^"]*"|'[^']*'|\S*)/g;
 
@@ -85,7 +88,14 @@ export function createBaseImageCollector(): {
 }
 
 /** Returns the image names in a Dockerfile, with `*` for each variable that has no value. */
-export function imageReferencesIn({ dockerfile, args }: BuildRecipe): string[] {
+export const imageReferencesIn = (recipe: BuildRecipe): string[] =>
+  locateImageReferences(recipe).map(({ name }) => name);
+
+/** Like `imageReferencesIn`, with the range of each reference in the Dockerfile. */
+function locateImageReferences({
+  dockerfile,
+  args,
+}: BuildRecipe): { name: string; start: number; end: number }[] {
   const defaults = [...dockerfile.matchAll(ARG_INSTRUCTION)].flatMap(([, line = '']) =>
     [...line.matchAll(ARG_ASSIGNMENT)].map(([, name, value = '']) => [
       name,
@@ -98,9 +108,47 @@ export function imageReferencesIn({ dockerfile, args }: BuildRecipe): string[] {
       const value = values[plain ?? braced] ?? fallback;
       return value === undefined || depth === MAX_EXPANSION_DEPTH ? '*' : expand(value, depth + 1);
     });
-  return [...dockerfile.matchAll(IMAGE_REFERENCE)].map(([, from, copied]) =>
-    expand((from ?? copied ?? '').replace(/^(["'])(.*)\1$/, '$2')),
-  );
+  return [...dockerfile.matchAll(IMAGE_REFERENCE)].map(({ 0: match, 1: from, 2: copied, index }) => {
+    const text = from ?? copied ?? '';
+    const end = index + match.length;
+    return { name: expand(text.replace(/^(["'])(.*)\1$/, '$2')), start: end - text.length, end };
+  });
+}
+
+/** Returns the Dockerfile with these base images named by digest. */
+export function withBaseDigests(recipe: BuildRecipe, digests: BaseImages): string {
+  let { dockerfile } = recipe;
+  const stages = [...dockerfile.matchAll(STAGE_NAME)];
+  for (const { name, start, end } of locateImageReferences(recipe).toReversed()) {
+    const isStage = stages.some(
+      ({ 0: line, 1: stage, index }) =>
+        index + line.length < start && stage?.toLowerCase() === name.toLowerCase(),
+    );
+    const [image, ...others] = Object.keys(digests).filter((each) => patternOf(name).test(each));
+    if (isStage || image === undefined || others.length > 0) continue;
+    dockerfile = `${dockerfile.slice(0, start)}${image}@${digests[image]}${dockerfile.slice(end)}`;
+  }
+  return dockerfile;
+}
+
+/**
+ * Writes a build's Dockerfile with `withBaseDigests` below `directory`, and returns its path. Named
+ * build contexts would need no copy, but Docker 20.10 does not support them.
+ */
+export async function writePinnedDockerfile(
+  build: unknown,
+  digests: BaseImages,
+  directory: string,
+): Promise<string | undefined> {
+  const recipe = await readBuildRecipe(build);
+  if (recipe === undefined) return undefined;
+  const file = path.join(await mkdtemp(path.join(directory, 'service-')), 'Dockerfile');
+  await writeFile(file, withBaseDigests(recipe, digests));
+  // BuildKit prefers an ignore file that is named after the Dockerfile.
+  const { context, dockerfile } = buildSchema.parse(build);
+  const ignored = await readReleaseFile(path.resolve(context), `${dockerfile ?? 'Dockerfile'}.dockerignore`);
+  if (ignored !== undefined) await writeFile(`${file}.dockerignore`, ignored);
+  return file;
 }
 
 function patternOf(reference: string): RegExp {

@@ -1,4 +1,6 @@
 import { existsSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
@@ -11,7 +13,12 @@ import { builtImageName } from '../images/image-name.ts';
 import { type OfflineProject, offlineProjectOf } from '../offline/model.ts';
 import { previewNetworkOwner, withPreviewNetwork } from '../preview/network.ts';
 import { withContainerLinks } from '../scoped-names.ts';
-import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './base-images.ts';
+import {
+  type BaseImages,
+  createBaseImageCollector,
+  readBuildRecipe,
+  writePinnedDockerfile,
+} from './base-images.ts';
 import { explainMissingBuildEndpoint, showsMissingBuildEndpoint } from './build-endpoint.ts';
 import { explainMissingPlugin, type LoadOptions } from './load-model.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
@@ -110,6 +117,8 @@ interface PullOptions {
   missing?: boolean | undefined;
   newest?: boolean | undefined;
   force?: boolean | undefined;
+  /** Image name -> the digest to pull instead of its tag. The tag on the node does not change. */
+  digests?: Readonly<Record<string, string>> | undefined;
 }
 
 interface BuildOptions {
@@ -121,6 +130,8 @@ interface BuildOptions {
   cgroup?: string | undefined;
   /** Pulls base images from their registries even if they exist locally. */
   newest?: boolean | undefined;
+  /** Base image -> the digest to build on instead of its tag. */
+  digests?: BaseImages | undefined;
 }
 
 /**
@@ -408,12 +419,22 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     { model, redact, run }: BuildableModel,
     { services: selected, ...buildOptions }: NonNullable<Parameters<Compose['build']>[2]>,
   ): Promise<Record<string, BaseImages>> {
-    const { network, alias, tenant, cgroup, newest, onLine, ...options } = buildOptions;
+    const { network, alias, tenant, cgroup, newest, digests, onLine, ...options } = buildOptions;
     const input = services.parse(model);
     const built = Object.entries(input.services).flatMap(([name, { build }]) =>
       build && (selected?.includes(name) ?? true) ? [{ name, build }] : [],
     );
     if (built.length === 0) return {};
+    const recipes = await Promise.all(built.map(({ build }) => readBuildRecipe(unescapeDollars(build))));
+    await using stack = new AsyncDisposableStack();
+    if (digests) {
+      const directory = await mkdtemp(path.join(tmpdir(), 'covey-build-'));
+      stack.defer(() => rm(directory, { recursive: true, force: true }));
+      for (const { build } of built) {
+        const dockerfile = await writePinnedDockerfile(unescapeDollars(build), digests, directory);
+        if (dockerfile) Object.assign(build, { dockerfile, dockerfile_inline: undefined });
+      }
+    }
     const baseImages = createBaseImageCollector();
     let isEndpointMissing = false;
     const onBuildLine = (line: string) => {
@@ -440,7 +461,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         cwd: dir,
         env: { ...env(), ...tenantLoginEnv(settings, tenant) },
       };
-      await buildStrictly(unescapeDollars(model), builds, runOptions, settings.buildx).catch(redactError);
+      await buildStrictly(unescapeDollars(input), builds, runOptions, settings.buildx).catch(redactError);
     } else {
       // `compose build` has no flags for these settings, so they are added to the model.
       for (const { name, build } of built) {
@@ -451,8 +472,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       await run(args, { ...commandOptions, input: serializeModel(input) }).catch(redactError);
     }
     const bases: Record<string, BaseImages> = {};
-    for (const { name, build } of built) {
-      const recipe = await readBuildRecipe(unescapeDollars(build));
+    for (const [index, { name }] of built.entries()) {
+      const recipe = recipes[index];
       if (recipe) bases[name] = baseImages.baseImagesOf(recipe);
     }
     return bases;
@@ -493,7 +514,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },
 
-    async pull(dir, project, { missing, newest, force, tenant, services: selected, ...options } = {}) {
+    async pull(
+      dir,
+      project,
+      { missing, newest, force, digests = {}, tenant, services: selected, ...options } = {},
+    ) {
       const { signal, onLine } = options;
       const release = await open(dir, project, options);
       const { config, load, run } = await release.declared();
@@ -505,10 +530,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         if (!missing || !(await existsLocally('image', image, signal))) toPull.push({ service, image });
       }
       if (toPull.length === 0) return;
-      const needsRegistry = tenant !== undefined || force;
+      const needsRegistry =
+        tenant !== undefined || force || toPull.some(({ image }) => Object.hasOwn(digests, image));
       const isForced = needsRegistry || newest;
       const pullOptions = {
-        ...(isForced && { input: serializeModel(withPullAlways(withoutSummary(await load()))) }),
+        ...(isForced && { input: serializeModel(withPullAlways(withoutSummary(await load()), digests)) }),
         env: tenantLoginEnv(settings, tenant),
         timeoutMs: 60 * MINUTE_MS,
       };

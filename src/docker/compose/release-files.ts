@@ -71,13 +71,17 @@ export function selectServices(config: unknown, services: readonly string[]): un
   };
 }
 
-/** Sets `pull_policy: always` on all services. Other policies let compose use a local image. */
-export function withPullAlways(config: unknown): unknown {
+/**
+ * Sets `pull_policy: always` on all services. Other policies let compose use a local image.
+ * @param digests image name -> the digest to add to it
+ */
+export function withPullAlways(config: unknown, digests: Readonly<Record<string, string>> = {}): unknown {
   const model = modelSchema.parse(config);
-  const services = Object.entries(model.services).map(([name, service]) => [
-    name,
-    { ...service, pull_policy: 'always' },
-  ]);
+  const services = Object.entries(model.services).map(([name, service]) => {
+    const image = String(service.image);
+    const pinned = Object.hasOwn(digests, image) && { image: `${image}@${digests[image]}` };
+    return [name, { ...service, ...pinned, pull_policy: 'always' }];
+  });
   return { ...model, services: Object.fromEntries(services) };
 }
 

@@ -13,7 +13,7 @@ import { retainedImageName, splitImageName } from '../../docker/images/image-nam
 import { CoveyError } from '../../lib/errors.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { imageIdsSchema } from '../results.ts';
-import { type BuildDeps, pullOrBuild, removeBuildAliases } from './images.ts';
+import { type BuildDeps, imageSelectionSchema, pullOrBuild, removeBuildAliases } from './images.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 import { applyPullPolicies, pullPolicySchema } from './pull-policy.ts';
 
@@ -39,6 +39,7 @@ export const imageVolumesStep = defineNodeStep({
     kind: z.literal('image-volumes'),
     ...releaseLocationFields,
     newest: z.boolean().optional(),
+    selection: imageSelectionSchema.optional(),
     /** Images by name that are used instead of pulled, if this node has them. Builds still run. */
     reuse: imageIdsSchema.optional(),
     /** Replaces `reuse`, except on version 0.3.0. Without it, every other image is pulled or built. */
@@ -66,7 +67,7 @@ export const imageVolumesStep = defineNodeStep({
     const model = projectModelSchema.parse(await compose.config(folder, project, { signal }));
     const { services } = model;
     const declared = await compose.images(folder, project, { signal });
-    const reused: Record<string, string> = {};
+    const reused: Record<string, string> = { ...action.selection?.kept };
     for (const [service, { name, isBuilt }] of Object.entries(declared)) {
       const id = isBuilt || policy ? undefined : action.reuse?.[name];
       if (id !== undefined && (await engine.imageId(id, { signal })) !== undefined) reused[service] = id;

@@ -79,6 +79,16 @@ type DeclaredImages = Awaited<ReturnType<Compose['images']>>;
 /** Service -> image ID. */
 type ImageIds = Readonly<Record<string, string>>;
 
+/** The images of an update to given digests. Peers before 0.4.0 ignore it, and pull the newest ones. */
+export const imageSelectionSchema = z.object({
+  /** Image or base image -> the digest to use instead of its tag. */
+  digests: z.record(z.string(), z.string()),
+  /** The services that keep their image, with its ID. */
+  kept: imageIdsSchema,
+});
+
+export type ImageSelection = z.output<typeof imageSelectionSchema>;
+
 const schema = z.object({
   kind: z.literal('build'),
   ...releaseLocationFields,
@@ -101,6 +111,8 @@ const schema = z.object({
   missing: z.boolean().optional(),
   /** Pull base images and all other images, even if they are already on the node. */
   newest: z.boolean().optional(),
+  /** Limits `newest`. */
+  selection: imageSelectionSchema.optional(),
   services: serviceSubsetSchema,
   /** The tenant who owns the app. Absent means the owner in the record, if any. */
   owner: z.string().optional(),
@@ -150,7 +162,7 @@ export const buildStep = defineNodeStep({
     const ids: Record<string, string> = {};
     const absent: [service: string, id: string][] = [];
     for (const [service, { name }] of Object.entries(declared)) {
-      const id = action.ids?.[service] ?? reuse[name];
+      const id = action.ids?.[service] ?? action.selection?.kept[service] ?? reuse[name];
       if (id === undefined) continue;
       if (await retainImage(id)) ids[service] = id;
       else if (isSelected(service)) absent.push([service, id]);
@@ -405,7 +417,8 @@ export async function pullOrBuild(
     project,
     missing,
     newest,
-  }: Pick<z.output<typeof schema>, 'folder' | 'project' | 'missing' | 'newest'>,
+    selection,
+  }: Pick<z.output<typeof schema>, 'folder' | 'project' | 'missing' | 'newest' | 'selection'>,
   {
     declared,
     others,
@@ -423,10 +436,17 @@ export async function pullOrBuild(
         'This node cannot limit the resources that RUN instructions use. See docs/guides/tenants.md, "Rules for tenant apps".',
       );
   }
-  const options = { signal, onLine: createLineReporter(report), services: others, tenant, newest };
+  const neverPulled = Object.values(declared).flatMap((each) =>
+    each.pullPolicy === 'never' ? each.name : [],
+  );
+  const digests =
+    selection &&
+    Object.fromEntries(Object.entries(selection.digests).filter(([name]) => !neverPulled.includes(name)));
+  const options = { signal, onLine: createLineReporter(report), services: others, tenant, newest, digests };
+  const referenceOf = (name: string) => (digests?.[name] ? `${name}@${digests[name]}` : name);
   const alias = (service: string) => aliasOf(project, service);
   const pulled = Object.entries(declared).flatMap(([service, { name, isBuilt }]) =>
-    others.includes(service) && !isBuilt ? [name] : [],
+    others.includes(service) && !isBuilt ? [referenceOf(name)] : [],
   );
   await trackPull(pulled, () => compose.pull(folder, project, { ...options, missing }), signal);
   const bases = await compose.build(folder, project, { ...options, alias, cgroup });
@@ -435,16 +455,27 @@ export async function pullOrBuild(
   const origins: Record<string, ImageOrigins[string]> = {};
   for (const service of others) {
     const { name = '', isBuilt = false } = declared[service] ?? {};
-    const id = await engine.imageId(isBuilt ? alias(service) : name, { signal });
+    const id = await engine.imageId(isBuilt ? alias(service) : referenceOf(name), { signal });
     if (id === undefined) {
       const message = `Image ${name} of service ${service} is not on this node, and its \`pull_policy\` prevents a pull.`;
       const hint = 'Load the image on the node manually, or change `pull_policy`.';
       throw new CoveyError('not-found', message, { hint });
     }
     ids[service] = id;
-    const from = isBuilt ? Object.entries(bases[service] ?? {}) : [[name, ''] as const];
-    const digests = from.map(async ([each, digest]) => [each, digest || (await digestOf(each))]);
-    origins[id] = { ...origins[id], ...Object.fromEntries(await Promise.all(digests)) };
+    const from = isBuilt ? Object.entries(bases[service] ?? {}) : [[name, digests?.[name] ?? ''] as const];
+    const sources = await Promise.all(
+      from.map(async ([each, digest]) => [each, digest || (await digestOf(each))] as const),
+    );
+    const [unpinned] = sources.find(([each, digest]) => digests?.[each] && digests[each] !== digest) ?? [];
+    if (unpinned)
+      throw new CoveyError(
+        'failed',
+        `Service ${service} was not built on the requested digest of ${unpinned}.`,
+        {
+          hint: 'In the Dockerfile, name the base image without variables that have no value.',
+        },
+      );
+    origins[id] = { ...origins[id], ...Object.fromEntries(sources) };
   }
   return { ids, origins };
 }

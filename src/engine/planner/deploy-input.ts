@@ -7,6 +7,7 @@ import type { PastRelease } from '../../app/releases.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
+import type { ImageSelection } from '../actions/images.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { Action, MoveEstimate, Plan } from '../plan.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
@@ -67,6 +68,8 @@ export interface DeployInput {
   prepared?: { ids: Readonly<Record<string, string>>; origins: ImageOrigins } | undefined;
   /** True for an update: the same commit with the newest images from the registries. */
   newest?: boolean | undefined;
+  /** Set if the update is limited to given digests. */
+  selection?: ImageSelection | undefined;
   /**
    * True if the peers have no certificates. They cannot send images, so each node builds its own.
    */

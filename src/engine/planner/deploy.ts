@@ -194,6 +194,7 @@ function addBuild(
     // An automatic failover must not wait for a registry.
     ...(data.from === 'replicas' && data.fence && { missing: true }),
     ...(input.newest && { newest: true }),
+    ...(input.selection && { selection: input.selection }),
     ...(startFirst?.isPartial && { services: [...startFirst.services] }),
     ...pinningFieldsOf(record),
   });

@@ -82,6 +82,7 @@ export function originFieldsOf(
   const names = [...(earlier ?? []), ...later];
   return {
     continues: periodsUntil(record, backup.at),
+    ...(record.update_overrides && { update_overrides: record.update_overrides }),
     ...(names.length > 0 && { former_names: names }),
     ...(sources && { former_sources: sources }),
     ...(original && { restored_from: original }),

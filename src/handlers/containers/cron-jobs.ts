@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { type CronRun, cronRunsSchema, UPDATE_JOB } from '../../app/cron-runs.ts';
+import { type CronRun, cronRunsSchema, type FailedImages, UPDATE_JOB } from '../../app/cron-runs.ts';
 import { type CronJob, nextRun } from '../../app/definition/cron.ts';
 import { cronOperation, withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
-import { deployDirectory, parseDeployDate } from '../../app/record.ts';
+import { type AppRecord, deployDirectory, parseDeployDate } from '../../app/record.ts';
 import { isAppStopped, isServiceStopped } from '../../app/stopped.ts';
+import { updateScheduleOf } from '../../app/update-schedule.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -68,7 +69,8 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
   /** The stored runs of the apps whose master is this node. */
   let runsByApp = new Map<string, StoredRuns>();
   /** The jobs that those apps currently declare. */
-  let declared: { app: string; command: NamedSchedule | CronJob; isStopped: boolean }[] = [];
+  let declared: { app: string; record: AppRecord; command: NamedSchedule | CronJob; isStopped: boolean }[] =
+    [];
   /** The release directories of those apps that have variables. */
   let releasesWithVariables = new Map<string, string>();
 
@@ -121,7 +123,7 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
     { name, schedule }: NamedSchedule,
     last: CronRun | undefined,
   ): ReturnType<ScheduledJob['run']> {
-    const skipped = { schedule, at: Date.now(), tried: last?.tried };
+    const skipped = { schedule, at: Date.now(), ...failedImagesOf(last) };
     return (await storeRun(app, name, skipped, last?.at)) ? 'done' : 'soon';
   }
 
@@ -146,7 +148,7 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
   async function runUpdate(
     app: string,
     job: NamedSchedule,
-    last: CronRun | undefined,
+    { last, onlyChecks }: { last: CronRun | undefined; onlyChecks: boolean },
     signal: AbortSignal,
   ): ReturnType<ScheduledJob['run']> {
     const { name, schedule } = job;
@@ -157,10 +159,10 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
     const running: CronRun = { ...last, schedule, at: startedAt };
     if (running.retryAt !== undefined) running.retryAt = updateRetryTime(failingSince, startedAt);
     if (!(await storeRun(app, name, running, last?.at))) return 'soon';
-    const failure = await update(app, last?.tried, signal);
+    const failure = await update(app, { ...failedImagesOf(last), onlyChecks }, signal);
     const now = Date.now();
     const at = nextRun(job, startedAt) <= now ? now : startedAt;
-    const finished: CronRun = { schedule, at, tried: failure?.tried ?? last?.tried };
+    const finished: CronRun = { schedule, at, ...failedImagesOf(failure?.tried ? failure : last) };
     if (failure !== undefined) {
       logger.warn({ app }, `A scheduled job failed: ${failure.error}`);
       finished.error = failure.error;
@@ -215,7 +217,7 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
     concurrency: Number.POSITIVE_INFINITY,
     jobs: async (view) => {
       const own = recordedAppsIn(view).filter(
-        ({ record }) => record.master === node && (record.cron?.length || record.update),
+        ({ record }) => record.master === node && (record.cron?.length || updateScheduleOf(record)),
       );
       const found = own.map(async ({ name }) => [name, runsByApp.get(name) ?? (await load(name))] as const);
       runsByApp = new Map(await Promise.all(found));
@@ -224,30 +226,28 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
           .filter(({ record }) => record.settings?.variables)
           .map(({ name, record }) => [name, deployDirectory(deployRoot, name, record)]),
       );
-      declared = own.flatMap(({ name: app, record }) =>
-        [...(record.cron ?? []), ...(record.update ? [{ ...record.update, name: UPDATE_JOB }] : [])].map(
-          (command) => ({
-            app,
-            command,
-            isStopped:
-              'service' in command ? isServiceStopped(record, command.service) : isAppStopped(record),
-          }),
-        ),
-      );
-      const deployed = new Map(own.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
-      return declared.map(({ app, command, isStopped }) => {
+      declared = own.flatMap(({ name: app, record }) => {
+        const commands: (NamedSchedule | CronJob)[] = [...(record.cron ?? []), ...updateJobsOf(record)];
+        return commands.map((command) => ({
+          app,
+          record,
+          command,
+          isStopped: 'service' in command ? isServiceStopped(record, command.service) : isAppStopped(record),
+        }));
+      });
+      return declared.map(({ app, record, command, isStopped }) => {
         const last = runsByApp.get(app)?.runs[command.name];
-        const from = last?.schedule === command.schedule ? last.at : (deployed.get(app) ?? Date.now());
+        const { due, mayBeResolved } = nextRunOf(record, command, last);
         return {
           key: JSON.stringify([app, command.name]),
           subject: { app },
-          due: Math.min(nextRun(command, from), last?.retryAt ?? Number.POSITIVE_INFINITY),
+          due: mayBeResolved ? 0 : due,
           retry: RETRY_MS,
           run: (signal) => {
             if (isStopped) return skipRun(app, command, last);
             return 'command' in command
               ? runCronJob(app, command, last, signal)
-              : runUpdate(app, command, last, signal);
+              : runUpdate(app, command, { last, onlyChecks: mayBeResolved && Date.now() < due }, signal);
           },
         };
       });
@@ -256,8 +256,8 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
       'commands by the clock': async () =>
         combineAppFindings(
           declared.flatMap(({ app, command: { name }, isStopped }) => {
-            const failure = runsByApp.get(app)?.runs[name]?.error;
-            return failure === undefined || isStopped ? [] : jobFinding(app, name, failure);
+            const last = runsByApp.get(app)?.runs[name];
+            return last?.error === undefined || isStopped ? [] : jobFinding(app, name, last);
           }),
           'no cron job or scheduled update has failed',
         ),
@@ -265,14 +265,53 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
   };
 }
 
-function jobFinding(app: string, job: string, failure: string): AppFinding {
+/**
+ * Returns when a job is due. `mayBeResolved` means that a deploy or a new setting may have ended the
+ * failure of an update, which is then checked at once, because the next run may be weeks away.
+ */
+function nextRunOf(record: AppRecord, job: NamedSchedule, last: CronRun | undefined) {
+  const deployedAt = parseDeployDate(record.deploy_date);
+  const configuredAt = (job.name === UPDATE_JOB && record.update_overrides?.since) || 0;
+  const from = last?.schedule === job.schedule ? last.at : (deployedAt ?? Date.now());
+  const changedAt = Math.max(deployedAt ?? 0, configuredAt);
+  return {
+    due: Math.min(nextRun(job, Math.max(from, configuredAt)), last?.retryAt ?? Number.POSITIVE_INFINITY),
+    mayBeResolved:
+      last !== undefined && hasFailedImages(last) && last.at < changedAt && changedAt <= Date.now(),
+  };
+}
+
+function updateJobsOf(record: AppRecord): NamedSchedule[] {
+  const update = updateScheduleOf(record);
+  return update ? [{ name: UPDATE_JOB, schedule: update.schedule, timezone: update.timezone }] : [];
+}
+
+function failedImagesOf({ tried, triedError, triedInRehearsal }: FailedImages = {}): FailedImages {
+  return { tried, triedError, triedInRehearsal };
+}
+
+/** Whether the run is an update that has failed because of its images. */
+const hasFailedImages = ({ error, triedError }: CronRun): boolean =>
+  error !== undefined && error === triedError;
+
+function jobFinding(app: string, job: string, run: CronRun): AppFinding {
   const hint = `Run \`covey app history ${app}\` for details.`;
-  return job === UPDATE_JOB
-    ? { app, reason: 'update-failed', ...errorFinding(`a scheduled job of ${app} failed: ${failure}`, hint) }
-    : {
-        app,
-        reason: 'cron-job-failed',
-        subject: job,
-        ...errorFinding(`cron job ${job} of ${app} failed: ${failure}`, hint),
-      };
+  if (job !== UPDATE_JOB) {
+    const finding = errorFinding(`cron job ${job} of ${app} failed: ${run.error}`, hint);
+    return { app, reason: 'cron-job-failed', subject: job, ...finding };
+  }
+  const { tried, triedInRehearsal } = hasFailedImages(run) ? failedImagesOf(run) : failedImagesOf();
+  const rehearsalHint =
+    `The app was not changed. Run \`covey app update ${app} --rehearse\` for details. If the app cannot ` +
+    `start in isolation, run \`covey app update ${app} --rehearse-first off\`.`;
+  return {
+    app,
+    reason: 'update-failed',
+    // With the images as its subject, the failure of later images is a new problem and a new notification.
+    ...(tried && { subject: tried }),
+    ...errorFinding(
+      `a scheduled job of ${app} failed: ${run.error}`,
+      triedInRehearsal ? rehearsalHint : hint,
+    ),
+  };
 }

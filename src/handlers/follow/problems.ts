@@ -3,6 +3,7 @@ import { delegatorOfFollow, type Follow } from '../../app/follow.ts';
 import { formatHours } from '../../app/hours.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
+import { updateScheduleOf } from '../../app/update-schedule.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { abbreviateCommit } from '../../engine/planner/release-steps.ts';
@@ -144,7 +145,7 @@ export function deniedAutomationProblems(
     const deploys = follow?.trials ? 'Automatic deploys and merge request previews' : 'Automatic deploys';
     return [
       ...(follow ? problemsOf('follow', delegatorOfFollow(follow), deploys) : []),
-      ...(record.update && record.deployed_by
+      ...(updateScheduleOf(record) && record.deployed_by
         ? problemsOf('update', record.deployed_by, 'Scheduled updates')
         : []),
     ];

@@ -1,3 +1,4 @@
+import { IMAGE_AGE_PREFIX } from '../../app/keys.ts';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
@@ -11,11 +12,13 @@ import type { ReleasesFeature } from '../releases/index.ts';
 import type { TenantsFeature } from '../tenants/index.ts';
 import type { VolumesFeature } from '../volumes/index.ts';
 import { createDigestCache } from './digest-cache.ts';
+import { imageAgeJobs, withImageAges } from './image-ages.ts';
 import { createMissingImageFetcher, startImageTransfers } from './image-transfers.ts';
 import { createOutdatedCheck } from './outdated.ts';
 import { outdatedHandler } from './outdated-handlers.ts';
 import { IMAGE_ACCESS_RULES } from './rules.ts';
 import { createImageComparison } from './same-image.ts';
+import { scheduleUpdatesHandler } from './schedule-handler.ts';
 import { createScheduledUpdate, type RunScheduledUpdate } from './scheduled-update.ts';
 
 export interface ImagesFeature extends Feature {
@@ -27,7 +30,7 @@ export interface ImagesFeature extends Feature {
 
 /** Builds images, copies them between nodes, and finds newer ones in their registries. */
 export function imagesFeature(
-  { config, signal, consul, docker, store, peers, watched, cluster, assembled }: Core,
+  { config, signal, consul, docker, store, peers, watched, cluster, engine, assembled }: Core,
   { authenticateDelegator }: AccessFeature,
   { tenants }: TenantsFeature,
   { pace }: VolumesFeature,
@@ -45,7 +48,7 @@ export function imagesFeature(
   // A transfer omits the layers that other images on this node have.
   const copyImages: typeof transfers.take = (...args) => withoutRemovals(() => transfers.take(...args));
   const copyImagesFromNode = peers.tls && copyImages;
-  const outdated = createOutdatedCheck({
+  const checkImages = createOutdatedCheck({
     node,
     view: watched.view.get,
     kv,
@@ -54,6 +57,7 @@ export function imagesFeature(
     newest: createDigestCache(registry.digest, signal),
     isSameImage: createImageComparison({ read: createManifestReader(settings), logger, signal }),
   });
+  const outdated = withImageAges(checkImages, { kv, view: watched.view.get });
   return {
     registry,
     trackPull,
@@ -73,7 +77,7 @@ export function imagesFeature(
     }),
     rules: IMAGE_ACCESS_RULES,
     handlers: {
-      Cluster: { Outdated: outdatedHandler(cluster) },
+      Cluster: { Outdated: outdatedHandler(cluster), ScheduleUpdates: scheduleUpdatesHandler(engine) },
       Peer: { Outdated: async (request, call) => ({ images: await outdated(request, call.signal) }) },
     },
     steps: [
@@ -90,6 +94,8 @@ export function imagesFeature(
         logLimits: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
       }),
     ],
+    jobs: () => [imageAgeJobs(node, outdated)],
+    appKeyPrefix: IMAGE_AGE_PREFIX,
     streams: transfers,
   };
 }

@@ -1,5 +1,5 @@
 import { filterOutdatedForTenant } from '../../access/response-filters.ts';
-import { type AccessRules, byNameOrAll, READERS } from '../../access/rules.ts';
+import { type AccessRules, byNameOrAll, ownApp, READERS, WRITERS } from '../../access/rules.ts';
 
 export const IMAGE_ACCESS_RULES: AccessRules = {
   Outdated: {
@@ -7,4 +7,5 @@ export const IMAGE_ACCESS_RULES: AccessRules = {
     staff: READERS,
     tenant: { targetApps: byNameOrAll, filterResponse: filterOutdatedForTenant },
   },
+  ScheduleUpdates: { does: 'schedule updates', staff: WRITERS, tenant: ownApp },
 };

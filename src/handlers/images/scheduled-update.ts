@@ -1,12 +1,15 @@
 import { randomUUID } from 'node:crypto';
+import type { FailedImages } from '../../app/cron-runs.ts';
 import { projectOf } from '../../app/identity.ts';
+import { updateScheduleOf } from '../../app/update-schedule.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import { loadReleases } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import { isInMaintenance } from '../../engine/operations/maintenance.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { DeployRequest__Output as DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
+import { asCoveyError, CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -22,16 +25,36 @@ const REGISTRY_TIMEOUT_MS = 5 * 60_000;
 const REGISTRY_FAILURE =
   /toomanyrequests|too many requests|unauthorized|access denied|no basic auth|forbidden|bad gateway|service unavailable|gateway time-?out|internal server error|dial tcp|i\/o timeout|handshake timeout|deadline exceeded|connection reset|unexpected EOF/i;
 
+/** The errors of a deploy that has not got as far as trying the images. */
+const OBSTACLE_ERRORS: readonly ErrorCode[] = ['locked', 'denied', 'conflict', 'cancelled'];
+
+/** The length limit for the cause of a failure, which notifications show. */
+const MAX_ERROR_CHARS = 400;
+
+/** A failure with neither `tried` nor `disrupted` is retried before the next scheduled time. */
+interface UpdateFailure extends FailedImages {
+  error: string;
+  /** The app was interrupted. */
+  disrupted?: boolean;
+}
+
 /**
- * Deploys an app's newer images, unless they are the ones in `tried`, which failed to start before.
- * Returns the failure, if any: `tried` names the images that failed to start, and `disrupted` means
- * that the app was interrupted. A failure with neither is retried before the next scheduled time.
+ * Deploys an app's newer images, unless they are the ones that have failed before, and returns the
+ * failure, if any. With `onlyChecks`, it deploys nothing, and returns the earlier failure if it still applies.
  */
 export type RunScheduledUpdate = (
   app: string,
-  tried: string | undefined,
+  options: FailedImages & { onlyChecks?: boolean },
   signal: AbortSignal,
-) => Promise<{ error: string; tried?: string; disrupted?: boolean } | undefined>;
+) => Promise<UpdateFailure | undefined>;
+
+/** The progress of an update, which determines what a failure means. */
+interface UpdateAttempt {
+  /** The newer images as NAME@DIGEST, separated by spaces. */
+  images?: string;
+  isRehearsing?: boolean;
+  disrupted?: boolean;
+}
 
 /** The operations that change the release. Moves are excluded by comparing the masters. */
 const RELEASE_OPERATIONS = ['deploy', 'update', 'rollback'];
@@ -58,12 +81,7 @@ async function wereRolledBack(
   return images.every((image) => earlierImages.has(image));
 }
 
-/**
- * Returns a function that deploys an app's newer images, for apps whose compose file schedules
- * updates. It runs as the user who last deployed the app, and never starts an app that a user has
- * stopped.
- */
-export function createScheduledUpdate(deps: {
+interface ScheduledUpdateDeps {
   kv: Kv;
   engine: Pick<Engine, 'containers'>;
   outdated: CheckLocalImages;
@@ -71,51 +89,116 @@ export function createScheduledUpdate(deps: {
   /** The handler behind the authorization guard. */
   deploy: RpcHandlers['Cluster']['Deploy'];
   logger: Logger;
-}): RunScheduledUpdate {
-  const { kv, engine, outdated, authenticateDelegator, deploy, logger } = deps;
-  return async (app, tried, signal) => {
-    const record = (await loadRecord(kv, app, signal))?.record;
-    const deployedBy = record?.deployed_by;
-    // Without a recorded user, there are no permissions to deploy with.
-    if (!record || !deployedBy || (await isInMaintenance(kv, app, signal))) return undefined;
-    if (isStoppedByUser(record, await engine.containers({ project: projectOf(app), signal })))
-      return undefined;
-    let newer: string | undefined;
-    let disrupted = false;
-    try {
-      const images = await outdated({ app, now: false, withinMs: REGISTRY_TIMEOUT_MS }, signal);
-      const all = images.flatMap((each) => (each.outdated ? [`${each.image}@${each.newest}`] : []));
-      const unchecked = images.filter(({ image, newest }) => image !== '' && newest === '');
-      // An update pulls all images, so it would fail at the same registry.
-      if (unchecked.length > 0) {
-        const reasons = new Set(unchecked.map(({ image, error }) => `${image}: ${error}`));
-        throw new CoveyError('unavailable', joinSentences(['Cannot check for newer images.', ...reasons]));
-      }
-      newer = all.join(' ');
-      if (newer === '' || (await wereRolledBack(kv, app, all, signal))) return undefined;
-      if (newer === tried)
-        throw new CoveyError('failed', 'The newest images failed to start earlier. Waiting for newer ones.');
+}
+
+/** Returns the app with its schedule, or undefined if it must not be updated now. */
+async function loadUpdatableApp({ kv, engine }: ScheduledUpdateDeps, app: string, signal: AbortSignal) {
+  const record = (await loadRecord(kv, app, signal))?.record;
+  const schedule = record && updateScheduleOf(record);
+  // Without a recorded user, there are no permissions to deploy with.
+  if (!record?.deployed_by || !schedule || (await isInMaintenance(kv, app, signal))) return undefined;
+  if (isStoppedByUser(record, await engine.containers({ project: projectOf(app), signal }))) return undefined;
+  return { record, schedule, deployedBy: record.deployed_by };
+}
+
+/** Returns the images to deploy as NAME@DIGEST. Errors: `unavailable` if a registry has not responded. */
+async function findNewerImages(
+  { outdated }: ScheduledUpdateDeps,
+  { app, now, hasMinAge }: { app: string; now: boolean; hasMinAge: boolean },
+  signal: AbortSignal,
+): Promise<string[]> {
+  const images = await outdated({ app, now, withinMs: REGISTRY_TIMEOUT_MS }, signal);
+  const unchecked = images.filter(({ image, newest }) => image !== '' && newest === '');
+  // An update pulls all images, so it would fail at the same registry.
+  if (unchecked.length > 0) {
+    const reasons = new Set(unchecked.map(({ image, error }) => `${image}: ${error}`));
+    throw new CoveyError('unavailable', joinSentences(['Cannot check for newer images.', ...reasons]));
+  }
+  return images.flatMap((each) => {
+    const digest = hasMinAge ? each.eligible : each.newest;
+    return each.outdated && digest ? [`${each.image}@${digest}`] : [];
+  });
+}
+
+/** Returns whether an error would recur with the same images, so that they are not tried again. */
+function blamesImages(
+  { code, reason, message }: CoveyError,
+  { isRehearsing, disrupted }: UpdateAttempt,
+): boolean {
+  if (isRehearsing) return reason === 'rehearsal-failed';
+  if (TRANSIENT_DEPLOY_ERRORS.has(code)) return false;
+  return Boolean(disrupted) || !(OBSTACLE_ERRORS.includes(code) || REGISTRY_FAILURE.test(message));
+}
+
+function describeFailure(thrown: CoveyError, attempt: UpdateAttempt): UpdateFailure {
+  const { images, isRehearsing, disrupted } = attempt;
+  const cause = singleLine(thrown.message, { maxLength: MAX_ERROR_CHARS });
+  if (images && blamesImages(thrown, attempt)) {
+    const error = `update: ${cause}`;
+    return { error, tried: images, triedError: error, ...(isRehearsing && { triedInRehearsal: true }) };
+  }
+  const error = `update: ${isRehearsing ? 'The newer images were not tested. ' : ''}${cause}`;
+  return disrupted ? { error, disrupted } : { error };
+}
+
+/**
+ * Returns a function that runs an app's scheduled update. It runs as the user who last deployed the
+ * app, and never starts an app that a user has stopped.
+ */
+export function createScheduledUpdate(deps: ScheduledUpdateDeps): RunScheduledUpdate {
+  const { kv, authenticateDelegator, deploy, logger } = deps;
+  return async (app, { onlyChecks, ...failed }, signal) => {
+    const found = await loadUpdatableApp(deps, app, signal);
+    if (!found) return undefined;
+    const { record, schedule, deployedBy } = found;
+    const hasMinAge = schedule.minAgeMs > 0;
+    // A pull by digest gets exactly the checked images, and leaves no untested one under the node's tag.
+    const isByDigest = hasMinAge || schedule.rehearses;
+    const attempt: UpdateAttempt = {};
+
+    /** Returns the ID of the rehearsal, if the call was one and has passed. */
+    async function callDeploy(fields: Partial<DeployRequest>): Promise<string | undefined> {
       const caller = automaticCallerFor(authenticateDelegator, deployedBy, record, 'update');
-      const { repo_url: repo, branch } = record;
-      const request = { repo, branch, sameCommit: true, newestImages: true, requestId: randomUUID() };
-      logger.info({ app, images: newer }, 'Deploying newer images of the app');
-      for await (const { step, warning } of deploy(
-        { ...DEPLOY_REQUEST_DEFAULTS, ...request },
-        { signal, caller },
-      )) {
-        disrupted ||= DISRUPTIVE_STEP_ID.test(step?.id ?? '');
+      const source = { repo: record.repo_url, branch: record.branch, sameCommit: true, newestImages: true };
+      const request = { ...DEPLOY_REQUEST_DEFAULTS, ...source, requestId: randomUUID(), ...fields };
+      let rehearsalId: string | undefined;
+      for await (const { step, warning, outcome } of deploy(request, { signal, caller })) {
+        attempt.disrupted ||= !attempt.isRehearsing && DISRUPTIVE_STEP_ID.test(step?.id ?? '');
+        rehearsalId ||= outcome?.rehearsal?.id;
         if (warning) logger.warn({ app }, warning);
       }
+      return rehearsalId;
+    }
+
+    // Images that have only failed a rehearsal get their chance once rehearsals are turned off.
+    const hasFailed = (images: readonly string[]) =>
+      images.join(' ') === failed.tried && (schedule.rehearses || !failed.triedInRehearsal);
+    try {
+      let images = await findNewerImages(deps, { app, now: false, hasMinAge }, signal);
+      if (images.length === 0 || (await wereRolledBack(kv, app, images, signal))) return undefined;
+      // The publisher may have replaced an image since the cached check.
+      if (isByDigest && !onlyChecks && !hasFailed(images))
+        images = await findNewerImages(deps, { app, now: true, hasMinAge }, signal);
+      if (hasFailed(images)) {
+        const error =
+          failed.triedError ?? 'update: The newest images failed to start earlier. Waiting for newer ones.';
+        return { ...failed, error, triedError: error };
+      }
+      if (images.length === 0 || onlyChecks) return undefined;
+      attempt.images = images.join(' ');
+      logger.info({ app, images: attempt.images }, 'Deploying newer images of the app');
+      const imageDigests = isByDigest ? images : [];
+      if (!schedule.rehearses) return void (await callDeploy({ imageDigests }));
+      attempt.isRehearsing = true;
+      const rehearsalId = await callDeploy({ imageDigests, rehearsal: { images: {} }, planOnly: true });
+      attempt.isRehearsing = false;
+      // Nothing is rehearsed if the app is up to date by now. A user may also have stopped it meanwhile.
+      if (rehearsalId && (await loadUpdatableApp(deps, app, signal)))
+        await callDeploy({ rehearsalId, wait: true });
       return undefined;
     } catch (thrown) {
       signal.throwIfAborted();
-      const { code, message } = asCoveyError(thrown);
-      const error = `update: ${singleLine(message, { maxLength: 200 })}`;
-      const isTransient =
-        TRANSIENT_DEPLOY_ERRORS.has(code) ||
-        (!disrupted && (code === 'locked' || code === 'denied' || REGISTRY_FAILURE.test(message)));
-      if (newer && !isTransient) return { error, tried: newer };
-      return disrupted ? { error, disrupted } : { error };
+      return describeFailure(asCoveyError(thrown), attempt);
     }
   };
 }

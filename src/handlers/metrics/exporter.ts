@@ -1,6 +1,7 @@
 import type { Registry } from 'prom-client';
 import { failedUpdateIn } from '../../app/cron-runs.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
+import { updateScheduleOf } from '../../app/update-schedule.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import { localServiceStates } from '../../cluster/services.ts';
@@ -66,7 +67,7 @@ export async function startMetricsExporter(deps: {
       const faulty = siteCertificates.filter(({ isFaulty }) => isFaulty);
       gossip.publish('certificate', new Map(faulty.map((each) => [`${each.app}/${each.host}`, each])));
     }
-    const updated = ownApps(view).filter(({ record }) => record.update);
+    const updated = ownApps(view).filter(({ record }) => updateScheduleOf(record));
     updates = await Promise.all(
       updated.map(async ({ name: app }) => {
         const runs = await kv.get(`${CRON_PREFIX}${app}`, { signal });

@@ -4,6 +4,7 @@ import { describeProtection } from '../../app/protection.ts';
 import { unreplicatedDataOf } from '../../app/protection-goal.ts';
 import { siteUrls } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
+import { updateScheduleOf } from '../../app/update-schedule.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
@@ -111,6 +112,7 @@ function appRows(
     cpus: record.takes?.cpus ?? 0,
     memoryBytes: record.takes?.memory ?? 0,
     following: toFollowingMessage(follows.get(name)),
+    updates: updateScheduleOf(record),
     trial: record.trial ? { of: record.trial.of, until: record.trial.until } : null,
   }));
   const unreadable = records.unreadable.map(({ name, index, error }) => ({

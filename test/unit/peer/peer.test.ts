@@ -75,6 +75,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'Cannot purge snapshots',
     'Cannot purge snapshots between the daily purges',
     "Cannot fetch the app's earlier snapshots",
+    'Cannot check the age of newer images',
     'Cannot back up the app',
     'Cannot check or prune the backup repository',
     "Cannot back up Consul's data",

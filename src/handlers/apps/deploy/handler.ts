@@ -30,6 +30,7 @@ import { changeReplica } from '../replica/change.ts';
 import { involvesOlderPeer, replicaChangeOfDeploy } from '../replica/requested.ts';
 import { failoverRequestFields } from './failover.ts';
 import { previewDataSourceOf, resolvePreview } from './preview.ts';
+import { parseImageDigests } from './selected-images.ts';
 import type { DeployDeps, RequestedRelease } from './stages.ts';
 
 /**
@@ -74,6 +75,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
       const hasNoOtherChange =
         !request.master && !request.slave && !request.noSlave && !update && !fromReplica;
       const isUpdate = newest && request.sameCommit && hasNoOtherChange;
+      const imageDigests = parseImageDigests(request.imageDigests, isUpdate);
       const failover = fromReplica && failoverRequestFields(app, records);
       const source = previewDataSourceOf(request, { records, identity, tenant: call.caller.tenant });
       const operationRequest = {
@@ -100,6 +102,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         update,
         images: null,
         newest,
+        imageDigests,
         ...(await resolveTarget(state.existing, state.live)),
         ...(request.trial &&
           (await resolvePreview(deps, request.trial, { ...state, identity, operation, by: baseRequest.by }))),

@@ -31,6 +31,7 @@ import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
 import { findEarlierData } from './earlier-data.ts';
+import { imageSelectionOf } from './selected-images.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 import { guardReleaseWrites } from './writes-guard.ts';
@@ -93,6 +94,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     identity: spec.identity,
     target: spec.target,
     newest: spec.newest,
+    selection: imageSelectionOf(deploy),
     update: spec.update,
     releaseDir: deploy.fetch.folder,
     existing: existing && withoutOthersVolumes(existing, others),

@@ -6,6 +6,7 @@ import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { runningImages } from './plan.ts';
+import { imageSelectionOf } from './selected-images.ts';
 import type { PlacedDeploy } from './stages.ts';
 
 /**
@@ -21,7 +22,7 @@ export function imageVolumesAction(deploy: PlacedDeploy) {
     kind: 'image-volumes',
     folder: fetch.folder,
     project: fetch.project,
-    ...(spec.newest && { newest: true }),
+    ...(spec.newest && { newest: true, selection: imageSelectionOf(deploy) }),
     ...(reuse && { reuse }),
     ...(!spec.newest && !settings.data_only && { policy: pullPolicyOf(deploy) }),
     ...(spec.importedImages && { imported: spec.importedImages }),

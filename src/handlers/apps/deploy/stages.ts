@@ -53,6 +53,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   goal?: AppRecord['protection_goal'];
   /** Use the registries' newest images, even if the commit is already running. */
   newest?: boolean;
+  /** Limits `newest` to these images and base images: name -> digest. */
+  imageDigests?: ReadonlyMap<string, string> | undefined;
   /** Applies each `pull_policy` even if the commit is already running, unless the app moves. */
   refresh?: boolean;
   /** Replaces all services, including those that are unchanged. */

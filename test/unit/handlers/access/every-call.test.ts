@@ -76,7 +76,7 @@ const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
-  ...['Traffic', 'Steps', 'Outdated', 'SiteCertificates'],
+  ...['Traffic', 'Steps', 'Outdated', 'ScheduleUpdates', 'SiteCertificates'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover', 'TestFailover', 'ScheduleFailoverTest'],
   ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],
   ...['CopyIn', 'CopyOut'],

@@ -179,7 +179,7 @@ it('runs a cron job if its stored state is unreadable', async () => {
 it('runs the scheduled update, and passes the images that failed to start to later runs', async () => {
   const triedImages: (string | undefined)[] = [];
   const outcomes = [{ error: 'no disk', tried: 'a@1' }, { error: 'they wait' }, undefined];
-  const { on, history } = cluster(succeeds, async (_, tried) => {
+  const { on, history } = cluster(succeeds, async (_, { tried }) => {
     triedImages.push(tried);
     return outcomes[triedImages.length - 1];
   });
@@ -275,4 +275,38 @@ it('skips the runs of a stopped service, and does not make up for them after the
   expect(await job.run(signal)).toBe('done');
   expect([ran, history()]).toEqual([[], []]);
   expect((await onlyJob(node, viewOf(deployedAt))).due).toBeGreaterThan(Date.now());
+});
+
+it('counts a schedule from the time at which `covey app update` has set it', async () => {
+  const overrides = { schedule: '* * * * *', since: Date.now() };
+  const view = viewOf(Date.now() - 5 * MINUTE, '', [], { update_overrides: overrides });
+  const { due } = await onlyJob(cluster(succeeds).on('node1'), view);
+  expect(due).toBe(Math.floor(overrides.since / MINUTE + 1) * MINUTE);
+});
+
+it('reports images that failed their rehearsal, and only checks them again after a deploy', async () => {
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const failure = { error: 'web exited', tried: 'a@1', triedError: 'web exited', triedInRehearsal: true };
+  const checksOnly: unknown[] = [];
+  const node = cluster(succeeds, async (_, { onlyChecks }) => {
+    checksOnly.push(onlyChecks);
+    return onlyChecks ? undefined : failure;
+  }).on('node1');
+  const findings = async () => (await node.checks[0]?.run(signal))?.apps;
+  const view = weeklyUpdate();
+  await (await onlyJob(node, view)).run(signal);
+  const hint = expect.stringContaining('--rehearse-first off');
+  expect(await findings()).toMatchObject([{ reason: 'update-failed', subject: 'a@1', hint }]);
+
+  vi.advanceTimersByTime(MINUTE);
+  const apps = view.apps.map((app) =>
+    'record' in app ? { ...app, record: { ...app.record, deploy_date: deployDate(Date.now()) } } : app,
+  );
+  const job = await onlyJob(node, { ...view, apps });
+  expect(job.due).toBe(0);
+  await job.run(signal);
+  expect(checksOnly).toEqual([false, true]);
+  expect(await findings()).toBeUndefined();
+  expect((await onlyJob(node, { ...view, apps })).due).toBeGreaterThan(Date.now());
 });

@@ -12,6 +12,7 @@ const fields = {
   branch: 'main',
   master: 'n1',
   urls: 'http://shop.lab',
+  update: { schedule: '0 4 * * *', timezone: 'UTC' },
 };
 const record = recordSchema.parse({ ...fields, deployed_by: { name: 'alice', role: 'operator' } });
 const web = { state: 'running', exitCode: 0, oneOff: false } as Container;
@@ -62,7 +63,7 @@ async function update(
       if (ends) throw ends;
     },
   });
-  return { outcome: await run('shop', tried, signal), asked: deploys };
+  return { outcome: await run('shop', { tried }, signal), asked: deploys };
 }
 
 it('redeploys the running commit as the user who deployed it', async () => {
@@ -94,7 +95,7 @@ it('deploys images of an earlier release if they were not rolled back', async ()
 
 it('does not retry images that failed to start, but retries after a transient error', async () => {
   const broken = await update({ ends: new CoveyError('failed', 'web is unhealthy') });
-  expect(broken.outcome).toEqual({ error: 'update: web is unhealthy', tried: 'node:24@sha256:b' });
+  expect(broken.outcome).toMatchObject({ error: 'update: web is unhealthy', tried: 'node:24@sha256:b' });
   const again = await update({ tried: 'node:24@sha256:b' });
   expect(again.outcome?.error).toBe(
     'update: The newest images failed to start earlier. Waiting for newer ones.',
@@ -157,4 +158,95 @@ it('marks a transient failure after the app was stopped, so that it is not retri
 it('gives up on images whose container fails with a text that resembles a registry error', async () => {
   const { outcome } = await update({ step: 'start@n1', ends: new CoveyError('failed', '401 Unauthorized') });
   expect(outcome?.tried).toBe('node:24@sha256:b');
+});
+
+/** Returns a scheduled update with rehearsals. `onCall` may throw to fail a rehearsal or a deploy. */
+function rehearsedUpdate(
+  onCall: (kind: 'rehearse' | 'deploy', kv: ReturnType<typeof fakeKv>) => void = () => undefined,
+  overrides: object = {},
+  images: (now: boolean) => object[] = () => [newer],
+) {
+  const kv = fakeKv();
+  const update_overrides = { schedule: '0 5 * * *', since: 0, ...overrides };
+  kv.write('app/shop', formatRecord({ ...record, update_overrides }));
+  const calls: object[] = [];
+  const run = createScheduledUpdate({
+    kv,
+    logger: createLogger({ level: 'silent' }),
+    engine: { containers: async () => [web] },
+    outdated: async ({ now }) => images(now),
+    authenticateDelegator: ({ name }) => ({ name, user: name, role: 'operator' }),
+    async *deploy({ rehearsal, rehearsalId, planOnly, imageDigests }) {
+      calls.push({ isRehearsal: rehearsal !== null, rehearsalId, planOnly, imageDigests });
+      yield { step: { id: 'start@n2' } };
+      onCall(rehearsal ? 'rehearse' : 'deploy', kv);
+      yield { outcome: rehearsal ? { rehearsal: { id: 'r1' } } : {} };
+    },
+  });
+  return { calls, run: (options: Parameters<typeof run>[1] = {}) => run('shop', options, signal) };
+}
+
+const brokenRelease = new CoveyError('failed', 'Container web exited: dial tcp.', {
+  reason: 'rehearsal-failed',
+});
+
+const failWith = (error: CoveyError) => () => {
+  throw error;
+};
+
+it('rehearses the checked digests, and then deploys that rehearsal', async () => {
+  const { run, calls } = rehearsedUpdate();
+  expect(await run()).toBeUndefined();
+  expect(calls).toEqual([
+    { isRehearsal: true, rehearsalId: '', planOnly: true, imageDigests: ['node:24@sha256:b'] },
+    { isRehearsal: false, rehearsalId: 'r1', planOnly: false, imageDigests: [] },
+  ]);
+});
+
+it('deploys nothing after a failed rehearsal, and repeats its cause until rehearsals are off', async () => {
+  const { run, calls } = rehearsedUpdate(failWith(brokenRelease));
+  const failure = await run();
+  const error = expect.stringContaining('Container web exited');
+  expect(failure).toMatchObject({ error, tried: 'node:24@sha256:b', triedInRehearsal: true });
+  expect(await run(failure)).toEqual(failure);
+  expect(calls).toMatchObject([{ isRehearsal: true }]);
+
+  const unrehearsed = rehearsedUpdate(undefined, { rehearse: false });
+  expect(await unrehearsed.run({ ...failure, onlyChecks: true })).toBeUndefined();
+  expect(unrehearsed.calls).toEqual([]);
+  expect(await unrehearsed.run(failure)).toBeUndefined();
+  expect(unrehearsed.calls).toMatchObject([{ isRehearsal: false, rehearsalId: '' }]);
+});
+
+it.each(['unavailable', 'refused', 'locked', 'cancelled', 'timeout', 'not-found', 'failed'] as const)(
+  'reports a rehearsal that ends with the code %s for a retry, and does not give up on the images',
+  async (code) => {
+    const { run, calls } = rehearsedUpdate(failWith(new CoveyError(code, 'n2 is busy.')));
+    expect(await run()).toEqual({ error: 'update: The newer images were not tested. n2 is busy.' });
+    expect(calls).toHaveLength(1);
+  },
+);
+
+it('does not deploy a rehearsal if the app has entered maintenance in the meantime', async () => {
+  const { run, calls } = rehearsedUpdate((_, kv) => kv.write('maintenance/shop', ''));
+  expect(await run()).toBeUndefined();
+  expect(calls).toMatchObject([{ isRehearsal: true }]);
+});
+
+it('with a minimum age, updates only the images that are old enough, to their eligible digests', async () => {
+  const young = { image: 'redis:8', newest: 'sha256:y', outdated: true, eligible: '' };
+  const { run, calls } = rehearsedUpdate(undefined, { min_age: '3d', rehearse: false }, () => [
+    { ...newer, eligible: 'sha256:a' },
+    young,
+  ]);
+  await run();
+  expect(calls).toMatchObject([{ imageDigests: ['node:24@sha256:a'] }]);
+});
+
+it('with a minimum age, deploys nothing if the image has been replaced since the cached check', async () => {
+  const { run, calls } = rehearsedUpdate(undefined, { min_age: '3d' }, (now) => [
+    { ...newer, eligible: now ? '' : 'sha256:b' },
+  ]);
+  expect(await run()).toBeUndefined();
+  expect(calls).toEqual([]);
 });

@@ -1,0 +1,63 @@
+import type { NamedRecord } from '../../app/record.ts';
+import { deployCommandOf } from '../../app/suggested-commands.ts';
+import { changeUpdateOverrides, updateScheduleOf } from '../../app/update-schedule.ts';
+import { nodesWithout, reportedPeers } from '../../cluster/node-support.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import type { EngineContext } from '../../engine/context.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
+import { createPlanBuilder } from '../../engine/plan.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { updateScheduleText } from '../../lib/update-schedule-text.ts';
+import { REHEARSAL_CAPABILITY } from '../../observed/facts.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+
+/** Handles `ScheduleUpdates`. It only commits the record, from which the master reads its jobs. */
+export function scheduleUpdatesHandler(deps: EngineContext): RpcHandlers['Cluster']['ScheduleUpdates'] {
+  return (request, call) =>
+    streamMessages(async (emit) => {
+      const found = findApp(await loadRecords(deps.kv, call.signal), request.app);
+      const { name: app } = found;
+      // This is repeated under the lock. A request that fails here leaves no history.
+      changeUpdateOverrides(found.record, request, Date.now());
+      assertDeployedByCovey(found);
+      await assertOverridesSupported(deps);
+      const fields = commonRequestFields(call, request, emit);
+      await runOperation(deps, { ...fields, app, kind: 'configure' }, async (operation) => {
+        const existing = findApp(await loadRecords(deps.kv, operation.signal), app);
+        const overrides = changeUpdateOverrides(existing.record, request, Date.now());
+        const record = { ...existing.record, update_overrides: overrides };
+        const update = updateScheduleOf(record);
+        const steps = createPlanBuilder(deps.node);
+        steps.commit(
+          update ? `schedule updates ${updateScheduleText(update)}` : 'turn scheduled updates off',
+        );
+        const plan = { app, operation: 'configure', steps: steps.list, warnings: [] } as const;
+        await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
+      });
+    });
+}
+
+/** An older master would follow the compose file, without a rehearsal or a minimum age. */
+async function assertOverridesSupported({ gossip, members }: EngineContext): Promise<void> {
+  const older = nodesWithout(REHEARSAL_CAPABILITY, reportedPeers(gossip, await members()));
+  if (older.length === 0) return;
+  throw new CoveyError(
+    'refused',
+    `Scheduling updates needs a newer version of covey on ${older.join(', ')}.`,
+    {
+      hint: 'Finish the upgrade of the cluster. Until then, use `x-covey.update` in the compose file.',
+    },
+  );
+}
+
+/** An update deploys the running commit, as the user who last deployed the app. */
+function assertDeployedByCovey({ name, record }: NamedRecord): void {
+  if (record.commit !== undefined && record.deployed_by) return;
+  throw new CoveyError(
+    'refused',
+    `Cannot schedule updates of ${name}, because its record does not name the commit and the user of its last deploy.`,
+    { hint: `Deploy the app once with \`${deployCommandOf(record)}\`.` },
+  );
+}

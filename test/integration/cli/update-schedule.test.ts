@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
+
+useCertificates();
+
+async function run(...args: string[]) {
+  const requests: object[] = [];
+  const peer = await startFakePeer({
+    Apps: async () => ({ apps: [{ name: 'shop_main.41111', repo: 'r', branch: 'main' }] }),
+    async *ScheduleUpdates(request) {
+      requests.push(request);
+      yield { outcome: { app: request.app } };
+    },
+  });
+  return { ...(await covey(['app', 'update', 'shop', ...args, ...peerArgs(peer)])), requests };
+}
+
+const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
+
+test.each([
+  [['--schedule', '30 3 * * 1', '--min-age', '3d'], { schedule: '30 3 * * 1', zone: timeZone, minAge: '3d' }],
+  [['--rehearse-first', 'off', '--plan'], { schedule: '', zone: '', rehearse: 'off', planOnly: true }],
+  [['--as-declared'], { zone: '', asDeclared: true }],
+])('covey app update with %j changes the schedule instead of deploying', async (args, request) => {
+  expect(await run(...args)).toMatchObject({
+    exitCode: 0,
+    requests: [{ app: 'shop_main.41111', ...request }],
+  });
+});
+
+test('covey app update rejects an empty schedule without a call', async () => {
+  expect(await run('--schedule', '')).toMatchObject({
+    stderr: expect.stringContaining('empty'),
+    requests: [],
+  });
+});
