@@ -24,7 +24,7 @@ async function insertRules(program: string, signal: AbortSignal | undefined): Pr
 /**
  * Drops the connections from offline networks and relays to this node. Docker lets an internal network
  * reach the node's address on it, where HAProxy and published ports lead to live apps.
- * Errors: `failed`.
+ * Errors: `refused`.
  */
 export async function blockConnectionsToNode(signal: AbortSignal | undefined): Promise<void> {
   try {
@@ -33,7 +33,7 @@ export async function blockConnectionsToNode(signal: AbortSignal | undefined): P
   } catch (cause) {
     signal?.throwIfAborted();
     throw new CoveyError(
-      'failed',
+      'refused',
       `Cannot add the firewall rule that isolates a copy or a preview from the node: ${asCoveyError(cause).message}`,
       { cause, hint: 'Check that `iptables --table mangle --list` works on the node.' },
     );

@@ -22,7 +22,7 @@ const UNUSED_GRACE_MS = 5 * 60_000;
 export interface OfflineNetworks {
   /**
    * Creates a project's network, and runs a relay for each allowed host and for no other.
-   * Errors: `failed` if the firewall rule or a relay does not work, and those of `Engine`.
+   * Errors: `refused` if the firewall rule cannot be added, `timeout` if a relay does not start, and those of `Engine`.
    */
   prepare(project: string, offline: OfflineProject, signal: AbortSignal | undefined): Promise<void>;
   /** Restores the firewall rule, which a reboot removes, and removes what destroyed previews have left. */
@@ -51,7 +51,7 @@ export function createOfflineNetworks({
     // An app may connect as soon as it starts, and may not retry.
     const listens = async () => (await engine.logs(name, { lines: 1, signal })) !== '';
     if (!(await pollUntil(listens, RELAY_START, signal)))
-      throw new CoveyError('failed', `The relay to the allowed host ${host} did not start in time.`, {
+      throw new CoveyError('timeout', `The relay to the allowed host ${host} did not start in time.`, {
         hint: 'Check the load of the node, and try again.',
       });
   }

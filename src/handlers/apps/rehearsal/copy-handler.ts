@@ -57,10 +57,11 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
       release: 'Run the rehearsal again.',
       variables: 'Run the rehearsal again.',
       secret: (name) => `Run \`covey secret set ${app} ${name}\`.`,
-      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network, another app or a host path to start.`,
+      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network, another app or a host path to start. To let it reach a host outside the cluster, list the host under \`x-covey.rehearsal.allow-hosts\`.`,
     },
     // Scheduled updates often run at the same time, so a deploy must not cancel a rehearsal.
     yieldsTo: ['adopt'],
+    allowsHosts: true,
     expected: { baseline: copy.baseline, awaitedServices: copy.awaitedServices },
     async load({ directory, assertFreeSpace }, signal) {
       await assertFreeSpace(0);

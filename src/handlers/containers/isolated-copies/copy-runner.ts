@@ -141,7 +141,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     );
     report('load', contents.summary);
     report('start', '');
-    const { releaseDir, warnings, redact } = await prepareCopy(deps, source, contents, {
+    const { releaseDir, warnings, allowedHosts, redact } = await prepareCopy(deps, source, contents, {
       workDir,
       put,
       signal,
@@ -184,7 +184,8 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       }
       const responses = await describeResponses(source, contents.record, { containers, sites }, signal);
       report('ask', responses);
-      return { found: `${responses}; ${contents.summary}`, startupMs, ...warningFields(warnings) };
+      const hosts = allowedHosts.length > 0 ? `; allowed hosts: ${allowedHosts.join(', ')}` : '';
+      return { found: `${responses}; ${contents.summary}${hosts}`, startupMs, ...warningFields(warnings) };
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;

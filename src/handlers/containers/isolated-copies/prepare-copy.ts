@@ -1,5 +1,6 @@
 import { readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, normalize } from 'node:path';
+import { allowedHostEntriesOf } from '../../../app/definition/allowed-hosts.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { appModelOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
@@ -41,6 +42,8 @@ export interface PrepareCopyDeps {
 interface PreparedCopy {
   releaseDir: string;
   warnings: Problem[];
+  /** The external hosts that the copy can reach, as the compose file lists them. */
+  allowedHosts: string[];
   /** Removes the values of the app's variables from the output of compose and of the containers. */
   redact: (text: string) => string;
 }
@@ -105,6 +108,7 @@ export async function prepareCopy(
   else await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
   return {
     releaseDir,
+    allowedHosts: allowsHosts ? allowedHostEntriesOf(model) : [],
     warnings: copy.missing.map(source.missingPathWarning),
     redact: createValueRedactor(variables?.variables ?? [], [app, COPY_PROJECT, ...Object.keys(record.ct)]),
   };

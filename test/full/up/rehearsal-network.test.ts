@@ -1,0 +1,87 @@
+// The lab's git server stands for a host on the internet.
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
+import { images, names } from '../../../lab/settings.ts';
+import { must } from '../../e2e/support.ts';
+import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+
+const APP = 'caller';
+const HOST = 'caller.covey.test';
+const OUTSIDE = `${names.git}.${names.network}`;
+const MASTER = `${names.machine('node1')}.${names.network}`;
+let laptop: Laptop;
+
+/** Connects to each target when it starts, and serves the reached ones as the title of its page. */
+const SERVER = `
+const { connect } = require('node:net');
+const reaches = (target) => new Promise((resolve) => {
+  const [host, port] = target.split(':');
+  const socket = connect({ host, port, signal: AbortSignal.timeout(3000) });
+  socket.on('data', () => resolve(true)).on('error', () => resolve(false)).on('close', () => resolve(false));
+  socket.write('GET / HTTP/1.0\\r\\n\\r\\n');
+});
+const targets = Object.entries(JSON.parse(process.env.TARGETS));
+Promise.all(targets.map(async ([name, target]) => ((await reaches(target)) ? name : []))).then((all) => {
+  const reached = all.flat();
+  if (process.env.NEEDS && !reached.includes(process.env.NEEDS)) throw new Error('no license');
+  const page = '<title>reached: ' + reached.join(' ') + '</title>';
+  require('node:http').createServer((_, response) => response.end(page)).listen(8000);
+});`;
+
+async function writeProject(allowed: string[], variables: object = {}): Promise<void> {
+  const targets = {
+    web: `${OUTSIDE}:80`,
+    ssh: `${OUTSIDE}:22`,
+    master: `${MASTER}:80`,
+    slave: `${await lab.address('node2')}:80`,
+  };
+  const web = {
+    image: images.node,
+    command: ['node', '/app/server.cjs'],
+    init: true,
+    volumes: ['./server.cjs:/app/server.cjs:ro', 'data:/data'],
+    environment: { TARGETS: JSON.stringify(targets), ...variables },
+  };
+  const project = {
+    services: { web },
+    volumes: { data: null },
+    'x-covey': { rehearsal: { 'allow-hosts': allowed } },
+  };
+  await laptop.write(APP, { 'compose.yaml': JSON.stringify(project), 'server.cjs': SERVER });
+}
+
+beforeAll(async () => {
+  laptop = await createLaptop();
+  await writeProject([]);
+  await laptop.covey(
+    APP,
+    'up',
+    '--domain',
+    `${HOST}=web:8000`,
+    '--master',
+    'node1',
+    '--slave',
+    'node2',
+    '--yes',
+  );
+});
+
+afterAll(async () => {
+  await removeApp(APP);
+  await laptop.remove();
+});
+
+it('a release that needs a host fails the rehearsal, and the hint names the setting', async () => {
+  await writeProject([], { NEEDS: 'web' });
+  const { exitCode, all } = await laptop.attempt(APP, ['up', '--rehearse']);
+  expect(exitCode).toBe(1);
+  expect(all).toMatch(/no license.*x-covey\.rehearsal\.allow-hosts/s);
+});
+
+it('a rehearsal reaches the hosts that its own release allows, but no other port and no node', async () => {
+  await writeProject([OUTSIDE, MASTER], { NEEDS: 'web' });
+  const output = await laptop.covey(APP, 'up', '--rehearse');
+  expect(output).toContain('“reached: web”');
+  expect(output).toContain(`allowed hosts: ${OUTSIDE}, ${MASTER}`);
+  expect(await must('node2', 'docker', 'ps', '--all', '--quiet', '--filter', 'name=covey-relay')).toBe('');
+});
