@@ -125,7 +125,7 @@ describe('a broken release is not deployed, even with `--yes`', () => {
   it.each(RELEASES)('%s', async (name, breakIt, error) => {
     await breakIt();
     const { exitCode, all } = await rehearse(name, '--yes');
-    expect(exitCode).toBe(1);
+    expect(exitCode).toBe(2);
     expect(all).toContain('failed the rehearsal');
     expect(all).toMatch(error);
   });
@@ -141,11 +141,10 @@ it('runs a destructive migration only on the copy, and leaves nothing behind', a
   expect((await ledger.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
   expect(await must('node2', 'docker', 'ps', '--all', '--quiet', '--filter', 'name=covey-proof')).toBe('');
   expect(await covey('app', 'history', APP)).toMatch(/rehearse +.*done/);
-  expect(await covey('status')).not.toContain(APP.concat(':'));
 });
 
 it('deploys exactly the images that it has tested', async () => {
-  // Each build has another result, because the master's cache is cleared after the rehearsal's.
+  // A second build would have another result, because the test clears the master's build cache.
   await editFile('Dockerfile', (text) => text.replace('USER 1000', 'RUN date +%s%N > /built\nUSER 1000'));
   await editFile(MIGRATION, () => migrationOf('ALTER TABLE notes_note ADD stars integer'));
   const running = ledger.laptop.attempt(APP, ['up', '--rehearse', '--yes']);

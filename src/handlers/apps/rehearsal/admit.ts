@@ -35,12 +35,17 @@ export function admitRehearsal(
       'only an app with settings can be tested with another tag',
       `Change the tag in a branch, and run \`covey app preview ${name} BRANCH\`.`,
     );
-  const node = spec.slave || record.master;
+  const node = record.slave ?? record.master;
   if (!live.includes(node))
     throw refusal(
       `its slave ${node} is not alive`,
       `Start ${node}, or check its network connection.`,
       'unavailable',
+    );
+  if (record.slave !== null && spec.slave !== record.slave)
+    throw refusal(
+      'the request also changes its slave',
+      'Change the slave first, or rehearse on its current nodes.',
     );
   const older = nodesWithout(REHEARSAL_CAPABILITY, reportedPeers(gossip, members)).find((each) =>
     [record.master, node].includes(each),
