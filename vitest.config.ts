@@ -56,6 +56,7 @@ const LONG = [
   'cli/next-peer',
   'cli/node-loss',
   'cli/preflight',
+  'cli/previews',
   'cli/push',
   'cli/records',
   'cli/recover',

@@ -18,6 +18,8 @@ export const previewSchema = z.looseObject({
   until: z.number(),
   /** If true, the preview has no outbound network. It needs `OFFLINE_PREVIEW_CAPABILITY` on all nodes. */
   offline: z.boolean().optional(),
+  /** For a kept rehearsal: its ID. The preview has the original's secrets, and its release never changes. */
+  rehearsal: z.string().optional(),
 });
 
 export type PreviewSettings = z.output<typeof previewSchema>;
@@ -33,11 +35,14 @@ interface RecordFields {
   importing?: object | null | undefined;
 }
 
+/** The branch of a kept rehearsal ends with this name. No other preview may take its place and secrets. */
+export const KEPT_REHEARSAL_BRANCH = 'covey-rehearsal';
+
 /** A valid host prefix: letters, digits and hyphens. */
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
 
 /**
- * Describes a preview of `source` for another branch of its repository, or for an upload.
+ * Describes a preview of `source` for another branch of its repository, an upload or a rehearsal.
  * @param source.labels the labels of the app's other previews
  * @param options.label if empty, the existing label, or one derived from the branch
  * @param options.offline if false, a preview that is offline stays so
@@ -47,7 +52,7 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
 export function describePreview(
   source: { name: string; record: RecordFields; labels?: readonly string[] },
   target: { name: string; repoUrl: string; branch: string; record: RecordFields | undefined },
-  options: { label: string; until: number; upload?: string; offline?: boolean },
+  options: { label: string; until: number; upload?: string; rehearsalId?: string; offline?: boolean },
   now: number,
 ): PreviewSettings {
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
@@ -63,7 +68,8 @@ export function describePreview(
       `Cannot create a preview of ${source.name}: its import has not finished, so its data is incomplete.`,
       { hint: 'Run the `covey app import` command again to finish the import.' },
     );
-  assertSuitableCode(source, target, options.upload ? 'directory' : 'branch');
+  const { rehearsalId: rehearsal, upload } = options;
+  assertSuitableCode(source, target, rehearsal ? 'rehearsal' : upload ? 'directory' : 'branch');
   const code = gitSourceOf(source.record);
   if (normaliseRepo(repo) !== target.repoUrl || [branch, code.branch].includes(target.branch))
     throw fail(
@@ -88,8 +94,15 @@ export function describePreview(
     );
   if (options.until !== 0 && options.until <= now)
     throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
-  const offline = (options.offline || target.record?.trial?.offline) && { offline: true };
-  return { of: source.name, label, hosts: prefixedHosts(domains, label), until: options.until, ...offline };
+  const offline = (options.offline || rehearsal || target.record?.trial?.offline) && { offline: true };
+  return {
+    of: source.name,
+    label,
+    hosts: prefixedHosts(domains, label),
+    until: options.until,
+    ...offline,
+    ...(rehearsal && { rehearsal }),
+  };
 }
 
 /** Maps the host of each domain to the host of the preview with this label. */
@@ -100,28 +113,37 @@ export function prefixedHosts(domains: readonly string[], label: string): Previe
   );
 }
 
-type PreviewCode = 'branch' | 'directory';
+type PreviewCode = 'branch' | 'directory' | 'rehearsal';
 
 /** Returns the kind of code that a preview runs. Only a branch is followed, and can be deleted. */
-export const previewCodeOf = ({ settings }: Pick<RecordFields, 'settings'>): PreviewCode =>
-  settings?.source?.kind === 'upload' ? 'directory' : 'branch';
+export function previewCodeOf({ trial, settings }: Pick<RecordFields, 'trial' | 'settings'>): PreviewCode {
+  if (trial?.rehearsal) return 'rehearsal';
+  return settings?.source?.kind === 'upload' ? 'directory' : 'branch';
+}
 
 /** Returns the repository of a preview that runs code of its original, or undefined for any other app. */
 export function previewCodeSourceOf(
-  preview: PreviewSettings | null | undefined,
-  settings: AppSettings | undefined,
+  { trial, settings }: Pick<RecordFields, 'trial' | 'settings'>,
+  apps: readonly { name: string; record: RecordFields }[],
 ): { repo: string; branch: string } | undefined {
-  return preview && settings?.source?.kind === 'upload' ? namedAppSource(preview.of) : undefined;
+  if (trial && settings?.source?.kind === 'upload') return namedAppSource(trial.of);
+  const original = trial?.rehearsal && apps.find(({ name }) => name === trial.of)?.record;
+  return original ? gitSourceOf({ ...original, settings }) : undefined;
 }
 
 /** @throws CoveyError `refused` if the original or an existing preview cannot run this kind of code */
 function assertSuitableCode(
   source: { name: string; record: RecordFields },
-  target: { name: string; record: RecordFields | undefined },
+  target: { name: string; branch: string; record: RecordFields | undefined },
   code: PreviewCode,
 ): void {
   const refuse = (reason: string, hint: string) =>
     new CoveyError('refused', `Cannot preview a ${code} of ${source.name}: ${reason}.`, { hint });
+  if (target.branch.endsWith(KEPT_REHEARSAL_BRANCH) !== (code === 'rehearsal'))
+    throw refuse(
+      `a kept rehearsal, and nothing else, has a branch that ends with ${KEPT_REHEARSAL_BRANCH}`,
+      'Use another branch or `--name`. To replace a kept rehearsal, use `--rehearse --keep` again.',
+    );
   if (code === 'branch' && source.record.settings?.source?.kind === 'upload')
     throw refuse(
       'it was uploaded from a directory, so it has no branches',

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { nameInAddress } from '../app/identity.ts';
+import { KEPT_REHEARSAL_BRANCH } from '../app/preview.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../generated/covey/v1/MigrateRequest.ts';
 import type { Trial__Output as PreviewRequest } from '../generated/covey/v1/Trial.ts';
@@ -25,6 +26,9 @@ export type PreviewUpload = Pick<PreviewRequest, 'upload' | 'paths'>;
  */
 export const previewBranchOf = (original: { repo: string; branch: string }, name: string): string =>
   nameInAddress(original.repo) === undefined ? `${original.branch}-${name}` : name;
+
+export const keptRehearsalBranchOf = (original: { repo: string; branch: string }): string =>
+  previewBranchOf(original, KEPT_REHEARSAL_BRANCH);
 
 export interface PreviewSpec {
   /** The app to copy. */

@@ -44,6 +44,8 @@ const DIRECTORY_PATH = /^(\.\.?([\\/]|$)|[\\/]|[A-Za-z]:)|[\\/]$/;
 /** The default host name prefix for the preview of a directory. */
 const DIRECTORY_LABEL = 'preview';
 
+export const DEFAULT_PREVIEW_LIFETIME = '7d';
+
 interface Options extends SiteAccessFlags {
   public?: boolean;
   name?: string;
@@ -67,7 +69,7 @@ export function preview(): Command {
     .option(
       '--for <time>',
       'remove the preview after this time, such as 12h or 7d; `off` disables expiry',
-      '7d',
+      DEFAULT_PREVIEW_LIFETIME,
     )
     .option(
       '--master <node>',
@@ -157,15 +159,15 @@ async function warnAboutSharedNode({ name, master }: App, { json, shorten }: Cli
   else print(sanitizeLine(`warning: ${await shorten(warning)}`));
 }
 
-/** Prints the preview's URLs and its expiry. */
-async function printPreview(name: string, session: CliSession): Promise<void> {
+/** Prints the preview's URLs, its expiry and how to remove it. */
+export async function printPreview(name: string, session: CliSession): Promise<void> {
   const app = (await listApps(session)).find((each) => each.name === name);
   if (session.json || !app) return;
   for (const url of app.urls) print(sanitizeLine(url));
   const until = app.trial?.until;
   print(
     until
-      ? `The preview and its data will be removed at ${formatUtcTime(until)}.`
+      ? `The preview and its data will be removed at ${formatUtcTime(until)}, or by \`covey app destroy ${name}\`.`
       : `The preview does not expire. Run \`covey app destroy ${name}\` to remove it and its data.`,
   );
 }

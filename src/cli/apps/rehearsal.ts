@@ -7,16 +7,22 @@ import type { RpcMethod } from '../../rpc/proto.ts';
 import { askForConfirmation, runOperationOnPeer } from '../operate.ts';
 import { print } from '../output.ts';
 import type { CliSession } from '../session.ts';
+import { keepRehearsal } from './kept-rehearsal.ts';
 
 export interface RehearsalFlags {
   rehearse?: boolean;
+  keep?: boolean;
   yes?: boolean;
 }
 
 /** @param conflicts the command's other options that a rehearsal cannot test */
 export function addRehearsalFlags(command: Command, conflicts: readonly string[] = []): Command {
   const help = 'test the release on a copy of the data first, then offer to deploy it';
-  return command.addOption(new Option('--rehearse', help).conflicts(['plan', ...conflicts]));
+  const keepHelp = 'leave the tested release running as a private preview; implies `--rehearse`';
+  const keep = new Option('--keep', keepHelp).implies({ rehearse: true });
+  return command
+    .addOption(new Option('--rehearse', help).conflicts(['plan', ...conflicts]))
+    .addOption(keep.conflicts(['plan', ...conflicts]));
 }
 
 interface RehearsedRequest {
@@ -34,7 +40,7 @@ export async function rehearseAndConfirm<Request extends RehearsedRequest>(
   session: CliSession,
   method: RpcMethod<Request, Progress>,
   request: Request,
-  { yes = false }: RehearsalFlags,
+  { yes = false, keep = false }: RehearsalFlags,
 ): Promise<{ rehearsalId: string } | undefined> {
   // A peer that does not support rehearsals then only returns a plan.
   const rehearsed = { ...request, rehearsal: {}, planOnly: true };
@@ -45,6 +51,7 @@ export async function rehearseAndConfirm<Request extends RehearsedRequest>(
     });
   // An update finds no newer images.
   if (!outcome.rehearsal) return undefined;
+  if (keep) await keepRehearsal(session, { ...outcome.rehearsal, app: outcome.app });
   const canAsk = process.stdin.isTTY && !session.json;
   if (yes || (canAsk && (await askForConfirmation(`Deploy the tested release of ${outcome.app}?`, session))))
     return { rehearsalId: outcome.rehearsal.id };

@@ -7,8 +7,11 @@ import type { DeployInput } from './deploy-input.ts';
 import { addSourceTransfer } from './migrate.ts';
 
 /** Returns the volumes that the deploy copies from another app, and those that it cannot copy. */
-export const copiedVolumesOf = ({ copyOf, release }: DeployInput): CommonVolumes | undefined =>
-  copyOf && commonVolumes(copyOf.release, release);
+export function copiedVolumesOf({ copyOf, release, record }: DeployInput): CommonVolumes | undefined {
+  // A kept rehearsal gets all the data that a deploy would get, even if a label says it is not migrable.
+  const unlabeled = release.volumes.map((volume) => ({ ...volume, labels: {} }));
+  return copyOf && commonVolumes(copyOf.release, record.trial?.rehearsal ? { volumes: unlabeled } : release);
+}
 
 /** Adds the steps that create the new app's volumes from snapshots of the original, and unlock it. */
 export function addDataCopy(steps: PlanBuilder, input: DeployInput): void {

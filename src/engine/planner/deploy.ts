@@ -215,8 +215,10 @@ function scriptsOf(input: DeployInput): ReleaseScript[] {
     branch: identity.branch,
     settings: record.settings,
   });
+  // A kept rehearsal has the real secrets, and a script on the node has an outbound network.
+  const isAdapted = copyOf && release.hasPostMigrateScript && !record.trial?.rehearsal;
   return [
-    ...(copyOf && release.hasPostMigrateScript ? [postMigrateScriptOf(copyOf.record, record)] : []),
+    ...(isAdapted ? [postMigrateScriptOf(copyOf.record, record)] : []),
     ...(runsScript(input) ? [{ script: 'update.sh', args: ['-r', repo, '-b', branch] }] : []),
   ];
 }

@@ -2,7 +2,6 @@ import { protectedVolumes, withoutOthersVolumes } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { findAppByRepo, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
-import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { assertMasterAlive, assertMasterLost } from '../../engine/operations/placement.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -12,12 +11,14 @@ import { planDestroy } from '../../engine/planner/destroy.ts';
 import type { DestroyRequest__Output } from '../../generated/covey/v1/DestroyRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
+import type { DeployDeps } from './deploy/stages.ts';
 import { createLostMasterCheck } from './lost-master.ts';
+import { removeSecretsOf } from './rehearsal/kept-rehearsal.ts';
 
 /**
  * Handles `Destroy`, which removes an app from the cluster. Snapshots of its volumes are retained.
  */
-export function destroyHandler(deps: EngineContext): StreamHandler<DestroyRequest__Output, Progress> {
+export function destroyHandler(deps: DeployDeps): StreamHandler<DestroyRequest__Output, Progress> {
   return (request, call) =>
     streamMessages(async (emit) => {
       const baseRequest = commonRequestFields(call, request, emit);
@@ -51,6 +52,9 @@ export function destroyHandler(deps: EngineContext): StreamHandler<DestroyReques
             survey,
           });
           await operation.execute(plan, existing, null, record.deploy_id ?? '');
+          // Other apps keep their secrets for a restore, but these are copies of the original's.
+          if (record.trial?.rehearsal && !operation.dryRun)
+            await removeSecretsOf(deps.vault, { app: name, owner: record.owner, signal: operation.signal });
         },
       );
     });

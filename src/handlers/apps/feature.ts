@@ -98,7 +98,7 @@ export function appsFeature(
     handlers: {
       Cluster: {
         Deploy: withProgressLog(deployHandler({ ...engine, vault })),
-        Destroy: withProgressLog(destroyHandler(engine)),
+        Destroy: withProgressLog(destroyHandler({ ...engine, vault })),
         Migrate: withProgressLog(migrateHandler(engine)),
         Rollback: withProgressLog(rollbackHandler({ ...engine, vault })),
         ChangeSource: withProgressLog(changeSourceHandler({ ...engine, vault })),

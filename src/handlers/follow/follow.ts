@@ -75,6 +75,10 @@ export function followHandler({
       logger.info({ app, by: caller.name }, 'Automatic deploys were disabled for the app');
       return baseReply;
     }
+    if (record.trial?.rehearsal)
+      throw new CoveyError('refused', `${app} is a kept rehearsal, so it follows no branch.`, {
+        hint: `Run \`covey app preview ${record.trial.of} BRANCH\` to preview a branch.`,
+      });
     if (record.settings?.source?.kind === 'upload')
       throw new CoveyError(
         'refused',

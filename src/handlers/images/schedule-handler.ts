@@ -22,6 +22,10 @@ export function scheduleUpdatesHandler(deps: EngineContext): RpcHandlers['Cluste
       // This is repeated under the lock. A request that fails here leaves no history.
       changeUpdateOverrides(found.record, request, Date.now());
       assertDeployedByCovey(found);
+      if (found.record.trial?.rehearsal)
+        throw new CoveyError('refused', `${app} is a kept rehearsal, so it gets no updates.`, {
+          hint: `Schedule the updates of ${found.record.trial.of} instead.`,
+        });
       await assertOverridesSupported(deps);
       const fields = commonRequestFields(call, request, emit);
       await runOperation(deps, { ...fields, app, kind: 'configure' }, async (operation) => {

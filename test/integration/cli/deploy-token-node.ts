@@ -14,8 +14,11 @@ import { makeTokenHandler, tokensHandler } from '../../../src/handlers/access/to
 import { setUserHandler, usersHandler, whoAmIHandler } from '../../../src/handlers/access/users.ts';
 import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
+import { followHandler } from '../../../src/handlers/follow/follow.ts';
 import { pushHandler } from '../../../src/handlers/releases/push/push.ts';
 import { createPushedCommits } from '../../../src/handlers/releases/push/pushed-commits.ts';
+import { protectHandler } from '../../../src/handlers/routes/site-protection/protect.ts';
+import { secretsHandler, setSecretHandler } from '../../../src/handlers/secrets/secret-handlers.ts';
 import { createAppVariables } from '../../../src/handlers/secrets/variable-versions.ts';
 import { appHandler, appsHandler } from '../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../src/handlers/status/problem-times.ts';
@@ -23,11 +26,18 @@ import { createTenantNetworks } from '../../../src/handlers/tenants/networks.ts'
 import { createNodeTenants } from '../../../src/handlers/tenants/node-tenants.ts';
 import { settingsHandler } from '../../../src/handlers/up/settings-handler.ts';
 import { upHandler } from '../../../src/handlers/up/up-handler.ts';
+import { nodeSnapshotsHandler } from '../../../src/handlers/volumes/snapshots.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
-import { APP_SETTINGS_CAPABILITY, DATA_FILES_CAPABILITY } from '../../../src/observed/facts.ts';
+import {
+  APP_SETTINGS_CAPABILITY,
+  DATA_FILES_CAPABILITY,
+  OFFLINE_PREVIEW_CAPABILITY,
+  REHEARSAL_CAPABILITY,
+} from '../../../src/observed/facts.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
-import { openVolumeStore } from '../../../src/volumes/store.ts';
+import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
 import { ACCESS_RULES } from '../../support/access-rules.ts';
 import { kv } from '../../support/consul-fixture.ts';
 import { fakeContext } from '../../support/context.ts';
@@ -38,9 +48,16 @@ import { actionsWith, type StepFakes } from '../../support/steps.ts';
 import { cleanup, startNode } from '../handlers/secrets/secret-nodes.ts';
 import { handlersWith, logger, startServer } from '../peer/support.ts';
 
+/** Replaces the volume driver, which the host's Docker would keep calling after the test. */
+async function provideVolume(store: VolumeStore, volume: string): Promise<void> {
+  if (!(await store.exists(volume))) await store.create(volume);
+  const options = ['type=none', 'o=bind', `device=${store.volumePath(volume)}`];
+  await runCommand('docker', ['volume', 'create', ...options.flatMap((each) => ['--opt', each]), volume]);
+}
+
 /**
  * Starts the node n1 with the real access rules, deploy handlers, steps, Consul, Docker and git. The
- * proxies, the locks and the other nodes are fakes. Returns its port.
+ * proxies, the locks and the other nodes are fakes, and every rehearsal passes. Returns its port.
  */
 export async function startDeployNode(options: {
   state: string;
@@ -107,10 +124,19 @@ export async function startDeployNode(options: {
     mandate: { app: 'any', fence: 1, operation: 'o' },
   });
   const performer: Performer = {
-    run: ({ action }, step) => actions.run(action, stepOptions(step.signal)),
+    run: async ({ action }, step) => {
+      if (action.kind === 'start') for (const volume of action.newVolumes) await provideVolume(store, volume);
+      return await actions.run(action, stepOptions(step.signal));
+    },
     undo: ({ action }, result, step) => actions.undo(action, result, stepOptions(step.signal)),
   };
-  const capabilities = [APP_SETTINGS_CAPABILITY, DATA_FILES_CAPABILITY];
+  const capabilities = [
+    APP_SETTINGS_CAPABILITY,
+    DATA_FILES_CAPABILITY,
+    OFFLINE_PREVIEW_CAPABILITY,
+    REHEARSAL_CAPABILITY,
+  ];
+  const listSnapshots = nodeSnapshotsHandler({ store, engine });
   const facts = {
     entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }],
   };
@@ -132,13 +158,22 @@ export async function startDeployNode(options: {
     members: async () => members,
     gossip: { states: () => new Map([['n1', facts]]), contacts: () => new Map(), members: () => members },
     performerFor: () => performer,
-    peer: fakePeers(),
+    peer: fakePeers({
+      Snapshots: (_, request) => {
+        const defaults = { project: '', volumes: [], images: [], origins: false, allVolumes: false };
+        return listSnapshots({ ...defaults, ...request }, { signal, caller: { name: 'n1', role: 'peer' } });
+      },
+      RehearseRelease: async function* (node) {
+        yield { result: JSON.stringify({ node, took: 1, found: 'no copy has run', warnings: [] }) };
+      },
+    }),
     faults: { reach: nothing },
     timeouts: { undo: 60_000, observe: 100, examine: 1_000, acknowledge: 100, hold: 100 },
   });
   const variables = createAppVariables({ kv, vault });
   const dns = { resolveHosts: async () => [], checkNewHosts: async () => ({ dns: [], warnings: [] }) };
   const deps = { ...context, ...dns, git, variables };
+  const secretDeps = { kv, logger, vault, openPlace: nothing };
   const { Cluster } = handlersWith({
     Cluster: {
       Users: usersHandler(deps),
@@ -154,6 +189,10 @@ export async function startDeployNode(options: {
       Up: upHandler(deps),
       Deploy: deployHandler(deps),
       Destroy: destroyHandler(deps),
+      Follow: followHandler(deps),
+      Protect: protectHandler(deps),
+      Secrets: secretsHandler(secretDeps),
+      SetSecret: setSecretHandler(secretDeps),
     },
   });
   const guarded = guardClusterHandlers(Cluster, { kv, memory, rules: ACCESS_RULES, methods: clusterMethods });

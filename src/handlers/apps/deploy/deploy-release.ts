@@ -11,6 +11,7 @@ import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { assertNoPendingRename } from '../../../engine/operations/pending-rename.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/index.ts';
+import { withKeptRelease, withOriginalSecrets } from '../rehearsal/kept-rehearsal.ts';
 import {
   admitPlacement,
   admitRelease,
@@ -57,7 +58,12 @@ export async function deployRelease(
 
   if (!existing) await assertNoPendingRename(deps.kv, operation);
   const requested = await resolveDeployRequest(deps, operation, { records, existing }, resolveSpec);
-  const { spec, fetch } = requested;
+  await withOriginalSecrets(deps, requested, () => prepareAndRun(deps, requested));
+}
+
+async function prepareAndRun(deps: DeployDeps, requested: RequestedDeploy): Promise<void> {
+  const { operation, existing, spec, fetch } = requested;
+  const { requestId, dryRun } = operation;
   // A move would leave a partial copy on the old master, from which a failover could start later.
   if (existing && spec.master !== existing.record.master) assertNotImporting(existing, 'move');
   if (existing && !spec.importing) assertNotImporting(existing, 'deploy');
@@ -150,7 +156,7 @@ export async function resolveDeployRequest(
   const { app, requestId, dryRun, tenant } = operation;
   const members = await deps.members();
   const state = { records, existing, live: liveMemberNames(members) };
-  const spec = await resolveSpec(state);
+  const spec = withKeptRelease(await resolveSpec(state), existing);
   const { project, repoUrl, branch } = spec.identity;
   // Two names such as `my-shop` and `myshop` have one project. A restore has not checked that yet.
   if (!existing && records.readable.some(({ name }) => projectOf(name) === project))
@@ -168,7 +174,8 @@ export async function resolveDeployRequest(
   });
   const preview = spec.preview ?? existing?.record.trial;
   const source =
-    previewCodeSourceOf(preview, settings) ?? gitSourceOf({ repo_url: repoUrl, branch, settings });
+    previewCodeSourceOf({ trial: preview, settings }, records.readable) ??
+    gitSourceOf({ repo_url: repoUrl, branch, settings });
   // A later upload may have failed to deploy, so an uploaded app has no "newest" commit.
   const uploaded = settings?.source?.kind === 'upload' ? settings.source.commit : '';
   // A dry run gets its own directory, because the running release may have the same request ID.

@@ -105,7 +105,11 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         imageDigests,
         ...(await resolveTarget(state.existing, state.live)),
         ...(request.trial &&
-          (await resolvePreview(deps, request.trial, { ...state, identity, operation, by: baseRequest.by }))),
+          (await resolvePreview(
+            deps,
+            { ...request.trial, rehearsalId: request.rehearsalId },
+            { ...state, identity, operation, by: baseRequest.by },
+          ))),
         data: { from: fromReplica ? 'replicas' : 'volumes' },
       });
       const rehearsalId = request.trial ? '' : request.rehearsalId;

@@ -16,7 +16,11 @@ import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { previewProtection } from '../../routes/index.ts';
 import { createAppVariables } from '../../secrets/index.ts';
 import { inspectRunningRelease } from '../migrate.ts';
+import { releaseToKeep } from '../rehearsal/kept-rehearsal.ts';
 import type { DeployDeps, ReleaseSpec, RequestedDeploy } from './stages.ts';
+
+/** `rehearsalId` is that of the deploy. It is empty unless the preview keeps a rehearsal. */
+type RequestedPreview = PreviewRequest & Pick<DeployRequest, 'rehearsalId'>;
 
 interface PreviewTarget {
   records: AppRecords;
@@ -28,7 +32,7 @@ interface PreviewTarget {
  * Returns a preview and its original. A tenant may only preview their own apps.
  * Errors: `not-found`, and those of `describePreview`.
  */
-function describeRequestedPreview(requested: PreviewRequest, { records, identity, tenant }: PreviewTarget) {
+function describeRequestedPreview(requested: RequestedPreview, { records, identity, tenant }: PreviewTarget) {
   const original = findApp(records, requested.of);
   if (tenant && original.record.owner !== tenant.name) throw appNotFoundError(requested.of);
   const labels = records.readable.flatMap(({ record: { trial } }) =>
@@ -40,14 +44,18 @@ function describeRequestedPreview(requested: PreviewRequest, { records, identity
 }
 
 /** Returns the app to lock because the request copies its data. An invalid request fails before that. */
-export function previewDataSourceOf({ trial }: DeployRequest, target: PreviewTarget): { source?: string } {
-  return trial?.copyData ? { source: describeRequestedPreview(trial, target).original.name } : {};
+export function previewDataSourceOf(
+  { trial, rehearsalId }: DeployRequest,
+  target: PreviewTarget,
+): { source?: string } {
+  if (!trial || !(trial.copyData || rehearsalId)) return {};
+  return { source: describeRequestedPreview({ ...trial, rehearsalId }, target).original.name };
 }
 
 /** Describes a preview, and gives a new one the settings of its original. */
 export async function resolvePreview(
   deps: DeployDeps,
-  requested: PreviewRequest,
+  requested: RequestedPreview,
   options: {
     records: AppRecords;
     identity: Identity;
@@ -58,6 +66,15 @@ export async function resolvePreview(
 ): Promise<Partial<ReleaseSpec>> {
   const { identity, existing, operation, by } = options;
   const { original, preview } = describeRequestedPreview(requested, { ...options, tenant: operation.tenant });
+  if (preview.rehearsal) {
+    const signIn = { access: 'sign-in', password: '' };
+    return {
+      ...(await releaseToKeep(deps, original, preview.rehearsal, operation.signal)),
+      preview,
+      protection: await previewProtection(operation, signIn, { original, existing }),
+      copyOf: await dataToCopy(deps, operation, original),
+    };
+  }
   const protection = await previewProtection(operation, requested, { original, existing });
   // An existing preview keeps its settings, because they name its own variables and data paths.
   const settings = existing

@@ -38,6 +38,8 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
           const protection = rule ? withProtectionRule(app, rules, rule) : remaining;
           if (!rule && request.site !== '' && remaining.length === rules.length)
             throw notProtectedError(app, site);
+          if (existing.record.trial?.rehearsal && !protection.some((each) => each.site === EVERY_SITE))
+            throw keptRehearsalError(app);
           const record = { ...existing.record, protection };
           const steps = createPlanBuilder(deps.node);
           steps.commit(`${kind} ${site === EVERY_SITE ? 'all sites' : site}`);
@@ -53,6 +55,11 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
       if (rule && !request.planOnly) await assertInEffect(deps, app, call.signal);
     });
 }
+
+const keptRehearsalError = (app: string): CoveyError =>
+  new CoveyError('refused', `${app} is a kept rehearsal with real secrets, so it cannot become public.`, {
+    hint: `To admit people who have no covey user, run \`covey domain protect ${app}\`, which prints a password.`,
+  });
 
 const notProtectedError = (app: string, site: string): CoveyError =>
   new CoveyError('not-found', `${app} has no protected site ${site}.`, {

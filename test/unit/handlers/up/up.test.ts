@@ -21,6 +21,7 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { readWarnings } from '../../../../src/lib/warnings.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
+import { DEPLOY_REQUEST_DEFAULTS } from '../../../../src/workflows/deploy-request.ts';
 import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
@@ -156,7 +157,9 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         upHandler(deps)({ ...flags, app: 'shop', ...request } as UpRequest, { signal, caller }),
       ),
     deploy: (request: Partial<DeployRequest>) =>
-      Array.fromAsync(deployHandler(deps)({ ...flags, ...request } as DeployRequest, call)),
+      Array.fromAsync(
+        deployHandler(deps)({ ...DEPLOY_REQUEST_DEFAULTS, ...flags, ...request } as DeployRequest, call),
+      ),
   };
 }
 
@@ -489,6 +492,14 @@ describe('Deploy', () => {
       await expect(cluster.deploy({ ...request, ...fields })).rejects.toThrow(message);
       expect(cluster.locked).toEqual([]);
     });
+  });
+
+  test('does not keep a rehearsal if a node would ignore that it is offline', async () => {
+    const cluster = createCluster({ shop });
+    await expect(cluster.deploy({ ...preview, branch: 'covey-rehearsal', rehearsalId: 'r' })).rejects.toThrow(
+      'on n1, n2, n3 would give it an outbound network',
+    );
+    expect(cluster.steps).toEqual([]);
   });
 
   test("rejects the preview of a branch of an upload, and of the original's own branch", async () => {
