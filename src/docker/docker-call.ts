@@ -61,6 +61,11 @@ interface Info {
   Driver: string;
   DriverStatus: [string, string][];
   LoggingDriver: string;
+  RegistryConfig?: {
+    Mirrors?: string[] | null;
+    IndexConfigs?: Record<string, { Secure: boolean }> | null;
+    InsecureRegistryCIDRs?: string[] | null;
+  } | null;
   Runtimes?: Record<string, unknown>;
   ServerVersion: string;
   Swarm?: { LocalNodeState?: string };

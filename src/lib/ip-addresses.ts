@@ -25,6 +25,36 @@ const PRIVATE_NETWORKS = [
 /** Returns whether clients on the internet cannot reach the address. */
 export const isPrivateAddress = (address: string): boolean => isInNetworks(address, PRIVATE_NETWORKS);
 
+/** From the outermost to the innermost. `special` addresses include the clouds' metadata services. */
+const ADDRESS_SCOPES = ['public', 'private', 'loopback', 'special'] as const;
+export type AddressScope = (typeof ADDRESS_SCOPES)[number];
+
+const LOOPBACK_NETWORKS = ['127.0.0.0/8', '::1/128'];
+const SPECIAL_NETWORKS = [
+  '0.0.0.0/8',
+  '169.254.0.0/16',
+  '100.100.100.200/32',
+  '::/96',
+  'fe80::/10',
+  'fd00:ec2::254/128',
+];
+/** IPv4 ranges that are neither private nor on the internet. Azure's host agent has the last one. */
+const RESERVED_NETWORKS = ['192.0.0.0/24', '198.18.0.0/15', '224.0.0.0/3', '168.63.129.16/32'];
+const GLOBAL_IPV6 = ['2000::/3'];
+
+/** Classifies an address, to decide whether an untrusted party may make a node connect to it. */
+export function addressScopeOf(address: string): AddressScope {
+  if (isInNetworks(address, LOOPBACK_NETWORKS)) return 'loopback';
+  if (isInNetworks(address, SPECIAL_NETWORKS)) return 'special';
+  const isGlobal =
+    isIP(address) === 6 ? isInNetworks(address, GLOBAL_IPV6) : !isInNetworks(address, RESERVED_NETWORKS);
+  return isGlobal && !isPrivateAddress(address) ? 'public' : 'private';
+}
+
+/** Whether an address has the given scope, or one further out. */
+export const isWithinScope = (address: string, scope: AddressScope): boolean =>
+  ADDRESS_SCOPES.indexOf(addressScopeOf(address)) <= ADDRESS_SCOPES.indexOf(scope);
+
 /** Returns the standard spelling of an IPv6 address. Any other text is returned unchanged. */
 export const canonicalAddress = (address: string): string =>
   isIP(address) === 6 ? new SocketAddress({ address, family: 'ipv6' }).address : address;

@@ -9,7 +9,8 @@ import { pastableCommand } from '../suggestions.ts';
 
 const help = `
 covey checks each image at most once every four hours. To deploy the newer
-images, run \`covey app update\`.
+images, run \`covey app update\`. A second table lists newer tags of the same
+pattern, such as 18-alpine for 17-alpine. An update never changes a tag.
 
 Examples:
   covey app outdated
@@ -18,9 +19,12 @@ Examples:
 /** Covers all registries, some of which may not respond. */
 const REGISTRIES_TIMEOUT_MS = 60_000;
 
+const NEWER_TAG_HINT =
+  'To use a newer tag, change it in the compose file or the Dockerfile, and deploy the app.';
+
 export function outdatedCommand(): Command {
   return new Command('outdated')
-    .description('check the registries for newer images and base images')
+    .description('check the registries for newer images, base images and tags')
     .argument('[app]', `${APP_HELP} (default: all apps)`)
     .addHelpText('after', help)
     .action(async (app = '', _options: object, command: Command) => {
@@ -49,8 +53,30 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
             apps.map((app) => pastableCommand(`covey app update ${app}`)),
           ),
         ]),
+    ...newerTagSections(images),
     ...(problems.length === 0 ? [] : [formatTitledList('Problems:', problems)]),
   ].join('\n\n');
+}
+
+function newerTagSections(images: readonly AppImage[]): string[] {
+  const rows = images
+    .filter(({ newerTags }) => newerTags.length > 0)
+    .map((each) => [
+      each.app,
+      each.service,
+      imageCell(each),
+      ...['patch', 'minor', 'major'].map(
+        (kind) => each.newerTags.find(({ change }) => change === kind)?.tag ?? '-',
+      ),
+    ]);
+  const table = formatTable(['APP', 'SERVICE', 'IMAGE', 'PATCH', 'MINOR', 'MAJOR'], rows, '');
+  // If the digest is unknown too, the first table already has the cause.
+  const failed = images.filter(({ tagsError, newest }) => tagsError !== '' && newest !== '');
+  const errors = [...new Set(failed.map(({ image, tagsError }) => `${image}: ${tagsError}`))];
+  return [
+    ...(rows.length === 0 ? [] : [`Newer tags:\n${table}`, NEWER_TAG_HINT]),
+    ...(errors.length === 0 ? [] : [formatTitledList('Cannot check for newer tags:', errors)]),
+  ];
 }
 
 function imageCell({ image, base }: AppImage): string {

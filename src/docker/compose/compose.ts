@@ -267,10 +267,7 @@ const services = z.looseObject({
 });
 
 /** Returns the directory that has the operator's registry logins at this moment. */
-export const operatorDockerConfig = ({
-  dockerConfig,
-  clusterDockerConfig,
-}: ComposeSettings): string | undefined =>
+const operatorDockerConfig = ({ dockerConfig, clusterDockerConfig }: ComposeSettings): string | undefined =>
   clusterDockerConfig !== undefined && existsSync(path.join(clusterDockerConfig, 'config.json'))
     ? clusterDockerConfig
     : dockerConfig;
@@ -303,6 +300,10 @@ export const tenantLoginEnv = (
   tenant === undefined || dockerConfig === undefined
     ? {}
     : { DOCKER_CONFIG: path.join(dockerConfig, 'tenants', tenant) };
+
+/** Returns the directory with the `config.json` whose logins a tenant or the node uses to pull. */
+export const loginDirectoryOf = (settings: ComposeSettings, tenant: string | undefined): string | undefined =>
+  tenantLoginEnv(settings, tenant).DOCKER_CONFIG ?? operatorDockerConfig(settings);
 
 export function createCompose(settings: ComposeSettings = {}): Compose {
   const env = () => ({

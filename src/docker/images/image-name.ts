@@ -11,6 +11,37 @@ export function splitImageName(name: string): { repo: string; tag: string } {
   return { repo: name.slice(0, colon), tag: name.slice(colon + 1) };
 }
 
+export const DOCKER_HUB_HOST = 'registry-1.docker.io';
+
+/** Returns the host that serves the API of a registry. */
+export const registryApiHost = (host: string): string =>
+  ['docker.io', 'index.docker.io'].includes(host) ? DOCKER_HUB_HOST : host;
+
+const IMAGE_REFERENCE =
+  /^(?<name>(?:[\w[][\w.:\]-]*\/)?\w[\w.-]*(?:\/\w[\w.-]*)*)(?::(?<tag>\w[\w.-]*))?(?:@(?<digest>sha256:[0-9a-f]{64}))?$/;
+
+interface ImageReference {
+  /** The reference as it is written, without its tag and digest. */
+  name: string;
+  host: string;
+  /** The repository's path in the registry's API. */
+  repository: string;
+  tag: string;
+  digest: string | undefined;
+}
+
+/** Splits `NAME[:TAG][@DIGEST]` by Docker's rules. Returns undefined for any other form. */
+export function parseImageReference(image: string): ImageReference | undefined {
+  const { name, tag = 'latest', digest } = IMAGE_REFERENCE.exec(image)?.groups ?? {};
+  if (name === undefined) return undefined;
+  const [first = '', ...rest] = name.split('/');
+  const hasHost = rest.length > 0 && /[.:A-Z]|^localhost$/.test(first);
+  const host = hasHost ? registryApiHost(first) : DOCKER_HUB_HOST;
+  const path = hasHost ? rest.join('/') : name;
+  const repository = host === DOCKER_HUB_HOST && !path.includes('/') ? `library/${path}` : path;
+  return { name, host, repository, tag, digest };
+}
+
 /** Returns the name that compose gives a service's built image if the repository specifies none. */
 export function builtImageName(project: string, service: string): string {
   return `${project}-${service}`;

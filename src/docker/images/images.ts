@@ -55,6 +55,16 @@ export interface ImageApi {
    */
   pruneBuildCache(keepBytes: number, options?: DockerCallOptions): Promise<number>;
   storage(options?: DockerCallOptions): Promise<DockerStorage>;
+  registrySettings(options?: DockerCallOptions): Promise<DockerRegistrySettings>;
+}
+
+/** The daemon's `registry-mirrors` and `insecure-registries`. */
+export interface DockerRegistrySettings {
+  /** The URLs of the mirrors of Docker Hub. */
+  mirrors: string[];
+  insecureHosts: string[];
+  /** Each as `ADDRESS/PREFIX`. */
+  insecureNetworks: string[];
 }
 
 export interface ListedImage {
@@ -196,6 +206,17 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
         const { DockerRootDir, Driver, DriverStatus } = await fetchDockerInfo(docker, abortSignal);
         const isContainerd = DriverStatus.some(([, value]) => value.startsWith('io.containerd.snapshotter'));
         return { root: DockerRootDir, driver: Driver, isContainerd };
+      }),
+
+    registrySettings: (options) =>
+      call('report its registry settings', options, async (abortSignal) => {
+        const config = (await fetchDockerInfo(docker, abortSignal)).RegistryConfig;
+        const registries = Object.entries(config?.IndexConfigs ?? {});
+        return {
+          mirrors: config?.Mirrors ?? [],
+          insecureHosts: registries.flatMap(([host, { Secure }]) => (Secure ? [] : [host])),
+          insecureNetworks: config?.InsecureRegistryCIDRs ?? [],
+        };
       }),
 
     async loadImages(archive, options) {

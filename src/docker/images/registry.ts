@@ -5,12 +5,12 @@ import { joinSentences } from '../../lib/output-block.ts';
 import {
   type ComposeSettings,
   dockerEnvironment,
-  operatorDockerConfig,
+  loginDirectoryOf,
   tenantLoginEnv,
 } from '../compose/compose.ts';
 import { parseModel } from '../compose/model.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
-import { hasManifest } from './registry-head.ts';
+import { hasManifest } from './registry-api/has-manifest.ts';
 
 /** Queries image registries, with Docker's settings and the tenant's or the node's login. */
 export interface ImageRegistry {
@@ -74,10 +74,9 @@ export function createRegistry(settings: ComposeSettings): ImageRegistry {
     },
     async has(image, tenant, signal) {
       try {
-        const { DOCKER_CONFIG: config = operatorDockerConfig(settings) } = tenantLoginEnv(settings, tenant);
         return await hasManifest(
           image,
-          config,
+          { tenant, dockerConfig: loginDirectoryOf(settings, tenant) },
           AbortSignal.any([signal, AbortSignal.timeout(TIMEOUTS_MS.has)]),
         );
       } catch {

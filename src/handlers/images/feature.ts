@@ -1,7 +1,9 @@
 import { IMAGE_AGE_PREFIX } from '../../app/keys.ts';
+import { recordOf } from '../../cluster/view.ts';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
+import { createTagLister } from '../../docker/images/registry-api/tags.ts';
 import type { TrackPull } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
 import { imageSteps } from '../../engine/actions/table.ts';
@@ -20,6 +22,7 @@ import { IMAGE_ACCESS_RULES } from './rules.ts';
 import { createImageComparison } from './same-image.ts';
 import { scheduleUpdatesHandler } from './schedule-handler.ts';
 import { createScheduledUpdate, type RunScheduledUpdate } from './scheduled-update.ts';
+import { withNewerTags } from './tag-check.ts';
 
 export interface ImagesFeature extends Feature {
   registry: ImageRegistry;
@@ -58,6 +61,11 @@ export function imagesFeature(
     isSameImage: createImageComparison({ read: createManifestReader(settings), logger, signal }),
   });
   const outdated = withImageAges(checkImages, { kv, view: watched.view.get });
+  const outdatedWithTags = withNewerTags(outdated, {
+    listTags: createTagLister(settings, docker),
+    tenantOf: (app) => recordOf(watched.view.get(), app)?.owner || undefined,
+    signal,
+  });
   return {
     registry,
     trackPull,
@@ -78,7 +86,11 @@ export function imagesFeature(
     rules: IMAGE_ACCESS_RULES,
     handlers: {
       Cluster: { Outdated: outdatedHandler(cluster), ScheduleUpdates: scheduleUpdatesHandler(engine) },
-      Peer: { Outdated: async (request, call) => ({ images: await outdated(request, call.signal) }) },
+      Peer: {
+        Outdated: async (request, call) => ({
+          images: await (request.withTags ? outdatedWithTags : outdated)(request, call.signal),
+        }),
+      },
     },
     steps: [
       imageSteps.bind({

@@ -8,14 +8,13 @@ import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
 
+type ImageQuery = Omit<NodeOutdatedRequest__Output, 'withTags'>;
+
 /**
  * Returns the images that an app runs on this node, its master, and the newest ones in their
  * registries.
  */
-export type CheckLocalImages = (
-  request: NodeOutdatedRequest__Output,
-  signal: AbortSignal,
-) => Promise<AppImage[]>;
+export type CheckLocalImages = (request: ImageQuery, signal: AbortSignal) => Promise<AppImage[]>;
 
 /** Time for a node's response, on top of the time that it may spend querying registries. */
 const RESPONSE_MARGIN_MS = 5_000;
@@ -24,7 +23,7 @@ const RESPONSE_MARGIN_MS = 5_000;
 export async function queryAppImages(
   peer: PeerClients,
   master: string,
-  request: NodeOutdatedRequest__Output,
+  request: ImageQuery & { withTags?: boolean },
   signal: AbortSignal,
 ): Promise<AppImage__Output[]> {
   const deadline = request.withinMs + RESPONSE_MARGIN_MS;
@@ -47,7 +46,7 @@ export function outdatedHandler({
         return await queryAppImages(
           peer,
           master,
-          { app: name, now: false, withinMs: REGISTRY_TIMEOUT_MS },
+          { app: name, now: false, withinMs: REGISTRY_TIMEOUT_MS, withTags: true },
           signal,
         );
       } catch (thrown) {

@@ -1,9 +1,7 @@
-import { isIP } from 'node:net';
-import { isInNetworks, isPrivateAddress } from '../../../lib/ip-addresses.ts';
+import { isWithinScope } from '../../../lib/ip-addresses.ts';
 import type { TcpConnection, TcpPortState } from '../../../lib/tcp-port.ts';
 import { withTimeout } from '../../../lib/timeout.ts';
 import type { Arrival } from '../../../proxy/arrival-probe.ts';
-import { canonicalHost, isLocalOrMetadataHost } from '../../../render/hosts.ts';
 import type { Caller } from '../../../rpc/handler.ts';
 import { redirectTargetOf, requestSite, type SiteExchange } from '../request.ts';
 import type { ClusterAddresses } from './host-dns.ts';
@@ -43,21 +41,13 @@ const NODE_RESPONSE_TIMEOUT_MS = 10_000;
 /** A CDN reports an origin that drops its packets only after about 20 s. */
 const PROXY_RESPONSE_TIMEOUT_MS = 30_000;
 
-const LOOPBACK = ['127.0.0.0/8', '::1/128'];
-/** IPv4 ranges that are neither private nor on the internet. Azure's host agent has the last one. */
-const RESERVED_NETWORKS = ['192.0.0.0/24', '198.18.0.0/15', '224.0.0.0/3', '168.63.129.16/32'];
-const GLOBAL_IPV6 = ['2000::/3'];
-
 /**
  * Whether a caller may make the node connect to an address outside the cluster. Anyone who controls
  * a host's DNS records chooses that address, so internal ones are for roles that can run any code.
  */
 export function mayProbeAddress(address: string, { role }: Pick<Caller, 'role'>, isServed: boolean): boolean {
-  const isSpecial = isLocalOrMetadataHost(canonicalHost(address) ?? address);
-  if (isSpecial && !isInNetworks(address, LOOPBACK)) return false;
-  if (role === 'admin' || role === 'operator' || role === 'peer') return true;
-  if (!isServed || isPrivateAddress(address)) return false;
-  return isIP(address) === 6 ? isInNetworks(address, GLOBAL_IPV6) : !isInNetworks(address, RESERVED_NETWORKS);
+  if (role === 'admin' || role === 'operator' || role === 'peer') return isWithinScope(address, 'loopback');
+  return isServed && isWithinScope(address, 'public');
 }
 
 /** Requests the site at each address. No redirect is followed. */

@@ -13,6 +13,8 @@ const image = {
   pinned: false,
   error: '',
   askedAt: 1,
+  newerTags: [],
+  tagsError: '',
 };
 
 it('shows the running and the newest digest of each image, and the command to update', () => {
@@ -40,4 +42,21 @@ To deploy the newer images, run:
 Problems:
   n2: away`.trim(),
   );
+});
+
+it('lists newer tags by the kind of change, and suggests no update for them', () => {
+  const newerTags = [
+    { change: 'patch', tag: '1.4.7', image: 'wiki:1.4.7' },
+    { change: 'major', tag: '2.0.0', image: 'wiki:2.0.0' },
+  ];
+  const images = [
+    { ...image, image: 'wiki:1.4.2', newerTags },
+    { ...image, service: 'api', tagsError: 'No route.' },
+  ];
+  const text = outdatedText({ images, problems: [], details: [] });
+  expect(text).toContain(`Newer tags:
+APP   SERVICE  IMAGE       PATCH  MINOR  MAJOR
+shop  web      wiki:1.4.2  1.4.7  -      2.0.0`);
+  expect(text).toContain('Cannot check for newer tags:\n  node:24: No route.');
+  expect(text).not.toContain('covey app update');
 });

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
+import { parseImageReference } from '../../../src/docker/images/image-name.ts';
 import { createRegistry } from '../../../src/docker/images/registry.ts';
-import { parseDigestReference } from '../../../src/docker/images/registry-head.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { listen, signal } from '../handlers/backups/restic/stores.ts';
 
@@ -78,5 +78,5 @@ it.each([
   ['registry.example.com:5000/shop', 'registry.example.com:5000', 'shop'],
   ['localhost/a/b:1', 'localhost', 'a/b'],
 ])('finds the registry and the repository of %s', (name, host, repository) => {
-  expect(parseDigestReference(`${name}@${DIGEST}`)).toEqual({ host, repository, digest: DIGEST });
+  expect(parseImageReference(`${name}@${DIGEST}`)).toMatchObject({ host, repository, digest: DIGEST });
 });
