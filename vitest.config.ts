@@ -209,6 +209,7 @@ const LONG = [
   'ui/language',
   'ui/logs',
   'ui/proxy-labels',
+  'ui/rehearsal',
   'ui/search',
   'ui/unprotected-writes',
   'volumes/store-file',

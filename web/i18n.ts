@@ -64,6 +64,7 @@ function fillPlaceholders<Value>(text: string, values: readonly Value[]): (Value
 /** API values whose English term differs from the value. */
 const ENGLISH_TERMS = new Map([
   ['prove', 'test restore'],
+  ['rehearse', 'rehearsal'],
   ['cp', 'file copy'],
 ]);
 

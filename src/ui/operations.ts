@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
@@ -17,6 +18,8 @@ export interface UiOperation {
   method: string;
   /** The app that the request names, if any. The rest of the request may contain secrets. */
   app: string;
+  /** Set if the operation is a rehearsal, with the images that it replaces, by service. */
+  rehearsal?: { images: Record<string, string> };
   /** The start time, in Unix milliseconds. */
   begun: number;
   ended?: number;
@@ -34,6 +37,10 @@ export interface UiOperation {
 
 /** A progress message of an operation. Each `load` replaces the previous one. */
 type UiProgress = Progress & { load?: DrillLoadSeries };
+
+const rehearsalRequestSchema = z.object({
+  rehearsal: z.object({ images: z.record(z.string(), z.string()) }),
+});
 
 /** Only the end of the output is retained, because it explains why a build failed. */
 const MAX_OUTPUT_LINES = 200;
@@ -85,7 +92,8 @@ export function createUiOperations(
       const finished = all.get().filter(({ ended }) => ended !== undefined);
       const others = all.get().filter((each) => !finished.slice(0, -MAX_FINISHED_OPERATIONS).includes(each));
       const app = 'app' in request && typeof request.app === 'string' ? request.app : '';
-      const fresh = { id, method, app, begun: Date.now(), steps: {}, output: [], warnings: [] };
+      const rehearsal = rehearsalRequestSchema.safeParse(request).data;
+      const fresh = { id, method, app, ...rehearsal, begun: Date.now(), steps: {}, output: [], warnings: [] };
       all.set([...others, fresh]);
       const controller = new AbortController();
       // A call may fail immediately, but `finally` still runs only after the entry is added.

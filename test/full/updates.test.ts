@@ -93,8 +93,6 @@ beforeAll(async () => {
   await startRegistry('node1');
   await pushImage(BASE, 'STAMP=one');
   await pushImage(TOOL, 'STAMP=one');
-  for (const tag of ['base:2', 'tool:2', 'tool:3', 'tool:4-rc1', 'tool:4.1'])
-    await push('node1', TEMPORARY_TAG, `${REGISTRY}/${tag}`);
   await deploy('node2', app.http, '--master', 'node1');
 });
 afterAll(async () => {
@@ -108,8 +106,6 @@ it('a newer image in the registry is reported and deployed, and the update is un
   await pushImage(BASE, 'STAMP=two');
   expect(await outdated()).toEqual({ [`web ${BASE}`]: true, [`tool ${TOOL}`]: false });
   expect((await covey('node2', 'app', app.name)).stdout).toContain(`outdated    ${BASE} (web)`);
-  const { stdout: table } = await covey('node2', 'outdated', app.name);
-  expect(table).toMatch(/tool:1 +- +- +3\n.* built on \S+base:1 +- +- +2\n/);
 
   expect(await update()).toMatchObject({ exitCode: 0 });
   expect([await served(), await lastOperation()]).toEqual(['two', 'update done']);

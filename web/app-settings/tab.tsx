@@ -28,7 +28,7 @@ export function AppSettingsTab({ app, details }: AppTabProps) {
         <div class="stack">
           <SourceCard app={app} settings={settings} />
           {source && <FollowCard app={app} />}
-          <ImagesCard app={app} outdated={details.outdated} />
+          <ImagesCard app={app} outdated={details.outdated} hasSettings={settings?.hasSettings !== false} />
         </div>
         <div class="stack">
           <PlacementCard app={app} />

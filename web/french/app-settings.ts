@@ -66,6 +66,31 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   'No newer image is known. covey checks each image at most every four hours.':
     'Aucune image plus récente n’est connue. covey vérifie chaque image au plus toutes les quatre heures.',
   'Update available': 'Mise à jour disponible',
+  'Newer tags': 'Tags plus récents',
+  Patch: 'Correctif',
+  'Minor version': 'Version mineure',
+  'Major version': 'Version majeure',
+  'This is a base image. Change its tag in the Dockerfile.':
+    'C’est une image de base. Changez son tag dans le Dockerfile.',
+  'Cannot check for newer tags: {}': 'Impossible de rechercher des tags plus récents : {}',
+  'Rehearse {}': 'Répéter avec {}',
+  Rehearse: 'Répéter',
+  'Starts an isolated copy of the app on a copy of its data, waits until it responds, and removes it. The app is not affected.':
+    'Démarre une copie isolée de l’application sur une copie de ses données, attend sa réponse, puis la supprime. L’application n’est pas affectée.',
+  'Start the rehearsal': 'Lancer la répétition',
+  'The copy runs the newest image of each current tag.':
+    'La copie exécute l’image la plus récente de chaque tag actuel.',
+  'Service {} runs {}.': 'Le service {} exécute {}.',
+  'Nothing was rehearsed. Upgrade all nodes to covey 0.4.0.':
+    'Aucune répétition n’a eu lieu. Mettez tous les nœuds à niveau vers covey 0.4.0.',
+  'The rehearsal passed on {}.': 'La répétition a réussi sur {}.',
+  'Deploy these images': 'Déployer ces images',
+  'In a deploy, clients would wait about {}.': 'Lors d’un déploiement, les clients attendraient environ {}.',
+  'In a deploy, clients would not wait.': 'Lors d’un déploiement, les clients n’attendraient pas.',
+  'To deploy it, change the line of service {} in the compose file to {}.':
+    'Pour déployer cette version, remplacez la ligne du service {} dans le fichier compose par {}.',
+  'Deploys exactly the release that was rehearsed, and undoes it if the app fails to start.':
+    'Déploie exactement la version de la répétition, et l’annule si l’application ne démarre pas.',
   'Pinned by digest': 'Figée par son empreinte',
   'Up to date': 'À jour',
   'Change the nodes': 'Changer les nœuds',

@@ -26,6 +26,7 @@ export const FRENCH_TERMS: Readonly<Record<string, string>> = {
   paused: 'en pause',
   prove: 'test de restauration',
   recover: 'récupération',
+  rehearse: 'répétition',
   restart: 'redémarrage',
   restarting: 'redémarrage',
   restore: 'restauration',

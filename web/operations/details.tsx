@@ -14,6 +14,7 @@ import { Card } from '../ui/layout.tsx';
 import { showToast } from '../ui/toast.tsx';
 import type { Tone } from '../ui/tone.ts';
 import { describeProgress } from './progress.ts';
+import { RehearsalResult } from './rehearsal.tsx';
 import { RequestWait } from './request-wait.tsx';
 import { Warnings } from './warnings.tsx';
 
@@ -55,6 +56,7 @@ export function OperationDetails({
           {isRunning && <OperationProgress operation={operation} />}
         </Alert>
       )}
+      {operation.rehearsal && !isRunning && !error && <RehearsalResult operation={operation} />}
       {operation.outcome?.wait && <RequestWait wait={operation.outcome.wait} />}
       <Warnings warnings={warnings} />
       {load && <DrillCharts load={load} />}

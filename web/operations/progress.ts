@@ -16,8 +16,8 @@ const METHOD_TERMS: Record<string, string> = {
 /** The terms for `Plan.purpose`, as in the activity log. */
 const PURPOSE_TERMS: Record<string, string> = { move: 'move', failover: 'takeover', backup: 'backup' };
 
-export function operationTitleOf({ plan, method, app }: UiOperation): string {
-  const purpose = PURPOSE_TERMS[plan?.purpose ?? ''];
+export function operationTitleOf({ plan, method, app, rehearsal }: UiOperation): string {
+  const purpose = rehearsal ? 'rehearse' : PURPOSE_TERMS[plan?.purpose ?? ''];
   const term = purpose ?? plan?.operation ?? METHOD_TERMS[method] ?? method.toLowerCase();
   const title = term === 'test-failover' ? t('Failover test') : capitalize(translateTerm(term));
   return `${title} ${appTitleOf({ name: plan?.app ?? app })}`.trim();
@@ -28,11 +28,11 @@ export const currentStepOf = ({ steps }: UiOperation) =>
 
 /** Returns the outcome of an operation, or its current step. */
 export function describeProgress(operation: UiOperation): string {
-  const { ended, error, begun, plan } = operation;
+  const { ended, error, begun, plan, rehearsal } = operation;
   if (error) return error.code === 'cancelled' ? t('Cancelled') : t('Failed');
   if (ended !== undefined) return t('Done in {}', formatTimeSpan(ended - begun));
   const step = currentStepOf(operation);
-  if (!step) return plan ? t('In progress') : t('Computing the plan');
+  if (!step) return plan || rehearsal ? t('In progress') : t('Computing the plan');
   const title = t('{} on {}', step.title, step.node);
   return step.state === 'UNDOING' ? t('Undoing: {}', title) : capitalize(title);
 }

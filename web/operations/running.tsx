@@ -12,16 +12,16 @@ import { CancelButton, controlOperation, OperationDetails, OperationProgress } f
 import { currentStepOf, describeProgress, operationTitleOf, operationToneOf } from './progress.ts';
 
 /**
- * How long a successful operation stays visible. One that failed, has warnings or is a drill stays
- * until the user dismisses it.
+ * How long a successful operation stays visible. One that failed, has warnings, or is a drill or a
+ * rehearsal stays until the user dismisses it.
  */
 const SUCCESS_VISIBLE_MS = 20_000;
 
 /** Peers retain the steps of these operations, so that a link to them works for other users. */
 const SHAREABLE_METHODS = ['Deploy', 'Up', 'Destroy', 'Rollback', 'Stop', 'Start', 'Restart'];
 
-const hideTimeOf = ({ ended, error, warnings, load }: UiOperation) =>
-  ended === undefined || error || warnings.length > 0 || load
+const hideTimeOf = ({ ended, error, warnings, load, rehearsal }: UiOperation) =>
+  ended === undefined || error || warnings.length > 0 || load || rehearsal
     ? Number.POSITIVE_INFINITY
     : ended + SUCCESS_VISIBLE_MS;
 
@@ -85,8 +85,8 @@ function OperationToast({ operation, onOpen }: { operation: UiOperation; onOpen:
 }
 
 function DetailsDialog({ operation, onClose }: { operation: UiOperation; onClose: () => void }) {
-  const { id, method, plan, ended, error } = operation;
-  const link = plan && SHAREABLE_METHODS.includes(method) && (
+  const { id, method, plan, ended, error, rehearsal } = operation;
+  const link = plan && !rehearsal && SHAREABLE_METHODS.includes(method) && (
     <LinkButton href={operationLinkOf(plan.app, id)}>{t('Shareable link')}</LinkButton>
   );
   return (

@@ -20,7 +20,7 @@ Examples:
 const REGISTRIES_TIMEOUT_MS = 60_000;
 
 const NEWER_TAG_HINT =
-  'To use a newer tag, change it in the compose file or the Dockerfile, and deploy the app.';
+  'To use a newer tag, change it in the compose file or the Dockerfile. To test the change, run `covey up --rehearse`.';
 
 export function outdatedCommand(): Command {
   return new Command('outdated')
