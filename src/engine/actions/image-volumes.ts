@@ -140,7 +140,7 @@ function assertOtherTag(
   const isTag = /^\w[\w.-]{0,127}$/.test(splitImageName(name).tag);
   if (declared && !declared.isBuilt && isTag && repositoryOf(declared.name) === repositoryOf(name)) return;
   throw new CoveyError('invalid', `${name} is not another tag of the image of service ${service}.`, {
-    hint: 'To test another image or base image, change the project and run `covey up --rehearse` in it.',
+    hint: 'To test another image or base image, change the project, and deploy it with `--rehearse`.',
   });
 }
 
