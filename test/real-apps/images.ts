@@ -7,7 +7,7 @@ import { digest, images } from '../../lab/settings.ts';
 /**
  * The images, by the directory that contains their `image/`. They have the official names, because
  * covey recognizes some programs by name, and a tag that no registry has. `base` is the lab image in
- * the Dockerfile's FROM line.
+ * the Dockerfile's FROM line. A variant names the `directory` and its build arguments.
  */
 const IMAGES = {
   django: { tag: 'python:3-covey-lab', base: images.trixie },
@@ -16,6 +16,23 @@ const IMAGES = {
   mosquitto: { tag: 'eclipse-mosquitto:covey-lab', base: images.trixie },
   'node-red': { tag: 'nodered/node-red:covey-lab', base: images.node },
   postgres: { tag: 'postgres:17-covey-lab', base: images.trixie },
+  'postgres-15': {
+    tag: 'postgres:15-covey-lab',
+    base: images.bookworm,
+    directory: 'postgres',
+    args: { BASE: images.bookworm, MAJOR: '15' },
+  },
+  'postgres-18': {
+    tag: 'postgres:18-covey-lab',
+    base: images.forky,
+    directory: 'postgres',
+    args: {
+      BASE: images.forky,
+      MAJOR: '18',
+      DATA: '/var/lib/postgresql/18/docker',
+      VOLUME: '/var/lib/postgresql',
+    },
+  },
   synapse: { tag: 'matrixdotorg/synapse:covey-lab', base: images.trixie },
   wordpress: { tag: 'wordpress:6-covey-lab', base: images.trixie },
 };
@@ -33,12 +50,12 @@ const IMAGES_OF_APP = {
 export type RealApp = keyof typeof IMAGES_OF_APP;
 
 /** Builds an image on the host, unless its context and its base are unchanged. Returns its tag. */
-async function ensureImage(name: ImageName): Promise<string> {
-  const { tag, base } = IMAGES[name];
-  const context = join(import.meta.dirname, name, 'image');
+export async function ensureImage(name: ImageName): Promise<string> {
+  const { tag, base, directory, args } = { directory: name, args: {}, ...IMAGES[name] };
+  const context = join(import.meta.dirname, directory, 'image');
   const baseId = (await ensureImages(() => undefined, undefined, base)).get(base);
-  const recipe = digest(await directoryDigest(context), baseId ?? '');
-  if ((await localImage(tag))?.recipe !== recipe) await build({ tag, recipe, context });
+  const recipe = digest(await directoryDigest(context), baseId ?? '', ...Object.values<string>(args));
+  if ((await localImage(tag))?.recipe !== recipe) await build({ tag, recipe, context, args });
   return tag;
 }
 

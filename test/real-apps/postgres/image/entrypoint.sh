@@ -3,22 +3,30 @@
 # temporary server that listens only on the Unix socket, so `pg_isready` passes before the port opens.
 set -eu
 
+case "$1" in -*) set -- postgres "$@" ;; esac
 [ "$1" = postgres ] || exec "$@"
+mkdir -p "$PGDATA"
+chmod 700 "$PGDATA"
 if [ "$(id -u)" = 0 ]; then
     find "$PGDATA" ! -user postgres -exec chown postgres:postgres {} +
-    chmod 700 "$PGDATA"
     exec setpriv --reuid postgres --regid postgres --init-groups sh "$0" "$@"
 fi
 
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
-    initdb --username="$POSTGRES_USER" --auth=trust --encoding=UTF8 --no-instructions
-    echo "host all all all scram-sha-256" >> "$PGDATA/pg_hba.conf"
+    # From version 18 on, the official image does not start next to the data of another version.
+    if [ "$PGDATA" = "/var/lib/postgresql/$PG_MAJOR/docker" ] && find /var/lib/postgresql -name PG_VERSION | grep .; then
+        echo "The volume has the data of another version." >&2
+        exit 1
+    fi
+    user=${POSTGRES_USER:-postgres}
+    initdb --username="$user" --auth=trust --no-instructions ${POSTGRES_INITDB_ARGS:-}
+    echo "host all all all ${POSTGRES_HOST_AUTH_METHOD:-scram-sha-256}" >> "$PGDATA/pg_hba.conf"
     pg_ctl start --options="-c listen_addresses=''"
-    psql --username="$POSTGRES_USER" --dbname=postgres -v ON_ERROR_STOP=1 \
-        -v name="${POSTGRES_DB:-$POSTGRES_USER}" -v password="$POSTGRES_PASSWORD" << 'EOF'
+    psql --username="$user" --dbname=postgres -v ON_ERROR_STOP=1 \
+        -v name="${POSTGRES_DB:-$user}" -v password="$POSTGRES_PASSWORD" << 'EOF'
 ALTER ROLE CURRENT_USER PASSWORD :'password';
-CREATE DATABASE :"name";
+SELECT format('CREATE DATABASE %I', :'name') WHERE :'name' <> 'postgres' \gexec
 EOF
     pg_ctl stop
 fi
-exec "$@" -c listen_addresses='*'
+exec "$@"
