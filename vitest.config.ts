@@ -88,6 +88,7 @@ const LONG = [
   'docker/log-lines',
   'docker/release-cleanup',
   'docker/service-dns',
+  'engine/actions/databases',
   'engine/actions/health',
   'engine/pull-policy',
   'engine/stop-undone',

@@ -6,6 +6,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { pollFor } from '../lib/retry.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import { withFullAppName } from './call-and-print.ts';
+import { withConversionConsent } from './conversion-consent.ts';
 import { discardsWrites, withWritesConsent } from './discard-writes.ts';
 import { sanitizeLine } from './output.ts';
 import { promptOnTerminal } from './prompt.ts';
@@ -57,25 +58,33 @@ export async function runOperationCommand<Request extends OperationRequest>(
     const pinned = { ...(shownPlan && pinToPlan?.(shownPlan)), planOnly: false };
     const hasUrls = RELEASE_METHODS.some(({ path }) => path === method.path);
     const servingLines = hasUrls ? (app: string) => loadAppUrls(app, session) : undefined;
-    await runConfirmingWrites(
+    await runWithConsent(
       session,
       (fields) => run({ ...pinned, ...fields } as Partial<Request>, { shown: shownPlan, servingLines }),
       {
-        isGiven: options.yes === true || discardsWrites(shownPlan),
+        yes: options.yes === true,
+        shownPlan,
         hasYesFlag: command.options.some(({ long }) => long === '--yes'),
       },
     );
   });
 }
 
-/** Runs an operation, and asks on the terminal if it would leave unprotected writes behind. */
-export function runConfirmingWrites<Result>(
+/**
+ * Runs an operation, and asks on the terminal if it would leave unprotected writes behind or convert
+ * a database.
+ */
+export function runWithConsent<Result>(
   session: CliSession,
-  run: (fields: { discardWrites?: true }) => Promise<Result>,
-  consent: { isGiven: boolean; hasYesFlag: boolean },
+  run: (fields: { discardWrites?: true; convertDatabases?: true }) => Promise<Result>,
+  { yes, shownPlan, hasYesFlag }: { yes: boolean; shownPlan: Plan | undefined; hasYesFlag: boolean },
 ): Promise<Result> {
-  const ask = (question: string) => askForConfirmation(sanitizeLine(question), session);
-  return withWritesConsent(run, { ...consent, ask: process.stdin.isTTY && !session.json ? ask : undefined });
+  const prompt = (question: string) => askForConfirmation(sanitizeLine(question), session);
+  const ask = process.stdin.isTTY && !session.json ? prompt : undefined;
+  return withWritesConsent(
+    (writes) => withConversionConsent((conversion) => run({ ...writes, ...conversion }), { yes, ask }),
+    { isGiven: yes || discardsWrites(shownPlan), hasYesFlag, ask },
+  );
 }
 
 /** Returns the URLs at which the app is now served. */

@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { asCoveyError } from '../lib/errors.ts';
 import type { OneOffTemplate } from './compose/one-off.ts';
+import { PRE_STOP_LABEL } from './compose/pinned.ts';
 import { abortableUntilStarted, dialDocker, type RunDockerRequest } from './docker-call.ts';
 import { createExecSession, type ExecOptions, type ExecSession } from './exec.ts';
 
@@ -28,6 +29,17 @@ interface Relay extends Pick<NetworkSidecar, 'name' | 'image' | 'argv'> {
   network: string;
 }
 
+/** A container without a network that only waits for the end of its input. Commands run in it with `exec`. */
+export interface HelperContainer {
+  name: string;
+  /** The compose project with whose containers it is stopped. */
+  project: string;
+  image: string;
+  mounts: readonly { type: 'bind' | 'volume'; source: string; target: string; isReadOnly: boolean }[];
+  limits?: { cpus: number; memory: number; pids: number } | undefined;
+  runtime?: string | undefined;
+}
+
 /**
  * Containers whose input and output belong to one caller. Creating and starting cannot be aborted,
  * because Docker would continue, and the container could appear after its removal.
@@ -41,6 +53,7 @@ export interface AttachedContainerApi {
   createNetworkSidecar(sidecar: NetworkSidecar): Promise<void>;
   /** Creates a container that is like a sidecar, but that no caller attaches to. */
   createRelay(relay: Relay): Promise<void>;
+  createHelper(helper: HelperContainer): Promise<void>;
   /**
    * Attaches to such a container and starts it. As with `openExec`, a program that cannot be
    * started results in the exit code 126 or 127, and the output contains the reason.
@@ -82,6 +95,9 @@ const SIDECAR_LABELS = {
 };
 
 const NOBODY = '65534:65534';
+
+/** Parallel queries of a database need more than Docker's 64 MiB. */
+const HELPER_SHM_BYTES = 1024 * 1024 * 1024;
 
 export function createAttachedContainerApi(docker: Docker, call: RunDockerRequest): AttachedContainerApi {
   const inspect = (name: string) =>
@@ -174,6 +190,45 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
           LogConfig: { Type: 'json-file', Config: { 'max-size': '1m' } },
           // A relay is on two networks, and must not be a router between them.
           Sysctls: { 'net.ipv4.ip_forward': '0', 'net.ipv4.ip_unprivileged_port_start': '0' },
+        },
+      }),
+
+    createHelper: ({ name, project, image, mounts, limits, runtime }) =>
+      create(name, {
+        ...ATTACHED_CONFIG,
+        Image: image,
+        Entrypoint: ['cat'],
+        // Docker gives a command no capabilities that the main process lacks.
+        User: '0:0',
+        WorkingDir: '/',
+        // These replace the image's labels, with which it could pose as a service or request a hook.
+        Labels: {
+          'com.docker.compose.project': project,
+          'com.docker.compose.service': '',
+          'com.docker.compose.oneoff': 'True',
+          [PRE_STOP_LABEL]: '[]',
+        },
+        HostConfig: {
+          ...ATTACHED_HOST_CONFIG,
+          NetworkMode: 'none',
+          Mounts: mounts.map(({ type, source, target, isReadOnly }) => ({
+            Type: type,
+            Source: source,
+            Target: target,
+            ReadOnly: isReadOnly,
+          })),
+          ShmSize: HELPER_SHM_BYTES,
+          CapDrop: ['ALL'],
+          // Commands that run as root read the files of other users.
+          CapAdd: ['DAC_OVERRIDE'],
+          SecurityOpt: ['no-new-privileges:true'],
+          ...(runtime && { Runtime: runtime }),
+          ...(limits && {
+            NanoCpus: Math.round(limits.cpus * 1e9),
+            Memory: limits.memory,
+            MemorySwap: limits.memory,
+            PidsLimit: limits.pids,
+          }),
         },
       }),
 

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
+import { databaseDirectoryOf, parseEnvironment } from '../app/databases/locations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
@@ -70,6 +71,8 @@ export interface Container {
   exposedPorts?: readonly number[] | undefined;
   /** Present if it exposes a port, and its command looks like that of a database server. */
   runsDatabaseServer?: true;
+  /** Present if it has the variables of a PostgreSQL, MariaDB or MySQL image, and a mount for the data. */
+  hasDatabaseFiles?: true;
   /** Network -> additional names, such as that of a swarm service, for networks with an address. */
   aliases: Record<string, readonly string[]>;
   /** The `NAME:ALIAS` links through which the container resolves other containers. */
@@ -166,6 +169,9 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(info.Config.Cmd?.[0] && { program: posix.basename(info.Config.Cmd[0]) }),
     exposedPorts: exposedPortsOf(info.Config),
     ...(isDatabase && { runsDatabaseServer: true }),
+    ...(databaseDirectoryOf(parseEnvironment(info.Config.Env ?? []), mountTargets) && {
+      hasDatabaseFiles: true,
+    }),
     aliases: Object.fromEntries(joined.map(([name, network]) => [name, aliasesIn(network)])),
     links: [
       ...new Set(Object.values(info.NetworkSettings.Networks ?? {}).flatMap(({ Links }) => Links ?? [])),

@@ -20,6 +20,7 @@ export const ERROR_REASONS = [
   'provider-elsewhere',
   'unprotected-writes',
   'data-risk',
+  'database-conversion',
   'copy-incomplete',
   'rehearsal-failed',
 ] as const;

@@ -14,6 +14,7 @@ import { pollUntil } from './retry.ts';
  *   kill   the peer kills itself with SIGKILL
  *   wait   the step waits until the file, now renamed to `<point>.reached`, is removed
  *
+ * The conversion of a database has `convert:PHASE` at the start of each phase.
  * The writer of a DNS zone has `run:dns-update` and `ran:dns-update` around each update.
  *
  * No setting disables this, because anyone who can write there could stop the peer anyway.

@@ -31,6 +31,9 @@ export const CONSUL_ROLE_CAPABILITY = 'consul-role';
 /** The peer stores single files in volumes, and finds the writes to release directories. */
 export const DATA_FILES_CAPABILITY = 'data-files';
 
+/** The peer inspects and converts the data of databases. */
+export const DATABASES_CAPABILITY = 'databases';
+
 /** The peer confirms the leases of masters, its failovers respect that, and it accepts handovers. */
 export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
 

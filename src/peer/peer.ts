@@ -53,7 +53,17 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const images = imagesFeature(core, access, tenants, volumes, releases, disks);
   const reconciler = createReconciler(core, releases, images);
   const containers = containersFeature(core, secrets, releases, images);
-  const apps = appsFeature(core, operations, secrets, volumes, releases, images, containers, reconciler);
+  const apps = appsFeature(
+    core,
+    operations,
+    secrets,
+    volumes,
+    releases,
+    images,
+    containers,
+    tenants,
+    reconciler,
+  );
   const sites = sitesFeature(core, ingress);
   const up = upFeature(core, operations, secrets, releases, sites);
   const backups = backupsFeature(core, secrets, volumes, containers, images, certificates, config);

@@ -14,6 +14,7 @@ export const DEPLOY_REQUEST_DEFAULTS = {
   trial: null,
   noSlave: false,
   discardWrites: false,
+  convertDatabases: false,
   rehearsal: null,
   rehearsalId: '',
 } as const satisfies Partial<DeployRequest>;

@@ -135,6 +135,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   Steps: 'Étapes',
   Progress: 'Progression',
   'Continue without the unprotected data': 'Continuer sans les données non protégées',
+  'Show the maintenance page and convert the database':
+    'Afficher la page de maintenance et convertir la base de données',
   'Computing the plan. Nothing has changed yet.': 'Calcul du plan. Rien n’a encore été modifié.',
   'About {} will be transferred, most of it while the app is still running.':
     'Environ {} seront transférés, pour l’essentiel pendant que l’application est encore en service.',

@@ -72,11 +72,13 @@ export function OperationDialog({ call: formCall, onStarted, children, ...dialog
   const loss =
     consentField && warningsIn(plan?.plan).find(({ reason }) => reason === 'unprotected-writes')?.message;
   const [acceptedLoss, setAcceptedLoss] = useState('');
+  const conversion = warningsIn(plan?.plan).some(({ reason }) => reason === 'database-conversion');
+  const [isConversionAccepted, setConversionAccepted] = useState(false);
   const onSubmit = async () => {
     if (!call || needsPlan) return await requestPlan().then(() => 'stay');
     // `from` makes the peer reject the rollback if the release has changed since the plan.
     const from = call.method === 'Rollback' ? { from: plan?.plan?.from } : {};
-    const consent = loss ? { [consentField]: true } : {};
+    const consent = { ...(loss && { [consentField]: true }), ...(conversion && { convertDatabases: true }) };
     const id = await startOperation(call.method, { ...call.request, ...from, ...consent });
     return onStarted?.(id);
   };
@@ -84,7 +86,7 @@ export function OperationDialog({ call: formCall, onStarted, children, ...dialog
     <FormDialog
       {...dialog}
       command={call?.command}
-      isIncomplete={!call || Boolean(loss && loss !== acceptedLoss)}
+      isIncomplete={!call || Boolean(loss && loss !== acceptedLoss) || (conversion && !isConversionAccepted)}
       isLoading={isLoading}
       submitLabel={needsPlan && !isLoading ? t('Show the plan') : dialog.submitLabel}
       onSubmit={onSubmit}
@@ -104,6 +106,13 @@ export function OperationDialog({ call: formCall, onStarted, children, ...dialog
           label={t('Continue without the unprotected data')}
           value={loss === acceptedLoss}
           onChange={(isOn) => setAcceptedLoss(isOn ? loss : '')}
+        />
+      )}
+      {conversion && (
+        <Checkbox
+          label={t('Show the maintenance page and convert the database')}
+          value={isConversionAccepted}
+          onChange={setConversionAccepted}
         />
       )}
       {undecided.length === 0 && <ErrorAlert error={error} />}

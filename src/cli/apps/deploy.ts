@@ -40,7 +40,10 @@ export function deployCommand(): Command {
       '--from-replica',
       "fail over from a lost master: start the app on `--master` from that node's replicas",
     )
-    .option('--yes', 'skip the confirmation of `--from-replica` and of unprotected writes')
+    .option(
+      '--yes',
+      'skip the confirmation of `--from-replica`, unprotected writes and a database conversion',
+    )
     .addHelpText('after', help)
     .action(
       async (

@@ -12,8 +12,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { failoverLines } from '../apps/failover-text.ts';
 import { type RehearsalFlags, rehearseAndConfirm } from '../apps/rehearsal.ts';
 import { FailedStartError } from '../containers/failed-start-hint.ts';
-import { discardsWrites } from '../discard-writes.ts';
-import { type ConfirmationOptions, runConfirmingWrites, runOperationOnPeer } from '../operate.ts';
+import { type ConfirmationOptions, runOperationOnPeer, runWithConsent } from '../operate.ts';
 import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
 import { planLines } from '../progress-text.ts';
 import { askYesOrNo, terminalPrompt } from '../prompt.ts';
@@ -95,10 +94,10 @@ async function reviewAndDeploy(
   };
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
   const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
-  const { plan, outcome } = await runConfirmingWrites(
+  const { plan, outcome } = await runWithConsent(
     session,
     (fields) => runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned, ...fields }, display),
-    { isGiven: yes || discardsWrites(planned?.plan), hasYesFlag: true },
+    { yes, shownPlan: planned?.plan, hasYesFlag: true },
   ).catch((thrown: unknown) => {
     throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
   });

@@ -34,6 +34,7 @@ export interface ImageApi {
   untagImage(name: string, options?: DockerCallOptions): Promise<boolean>;
   image(name: string, options?: DockerCallOptions): Promise<ImageLayers | undefined>;
   imageDetails(name: string, options?: DockerCallOptions): Promise<ImageDetails | undefined>;
+  imageConfig(name: string, options?: DockerCallOptions): Promise<ImageConfig | undefined>;
   /** Returns the paths that an image declares with `VOLUME`, sorted. */
   imageVolumes(name: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns the layers of all images, including untagged ones. */
@@ -94,6 +95,15 @@ export interface ImageLayers {
   digests?: readonly string[];
 }
 
+/** The defaults that an image gives its containers. */
+export interface ImageConfig {
+  id: string;
+  /** Entries of the form `NAME=value`. */
+  environment: readonly string[];
+  command: readonly string[];
+  user: string;
+}
+
 /** The facts that decide whether a local image is used instead of a pull or a build. */
 export interface ImageDetails {
   id: string;
@@ -151,6 +161,13 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
         isComposeBuild: found.Config?.Labels?.[COMPOSE_PROJECT_LABEL] !== undefined,
         isRetained: (found.RepoTags ?? []).some((tag) => tag.startsWith(RETAINED_IMAGE_PREFIX)),
       };
+    },
+
+    async imageConfig(name, options) {
+      const found = await inspect(name, options).catch(ignoreCode('not-found'));
+      if (!found) return undefined;
+      const { Env, Cmd, User } = found.Config ?? {};
+      return { id: found.Id, environment: Env ?? [], command: Cmd ?? [], user: User ?? '' };
     },
 
     async imageVolumes(name, options) {

@@ -69,16 +69,21 @@ export const createDrainStep = (network: string) =>
       baseline: baselineSchema.optional(),
       /** How long requests have been held, in ms. Coordinators after version 0.1.0 fill it in. */
       aside: z.number().nonnegative().optional(),
+      /** New requests get the maintenance page instead of being held. */
+      isMaintenance: z.boolean().optional(),
     }),
     light: true,
     // Without a hold, new requests keep arriving, and waiting would only waste time.
-    fill: (action, { heldFor, results }) =>
-      heldFor === undefined ? undefined : { ...action, aside: heldFor, ...baselineFieldOf(results) },
+    fill: (action, { heldFor, results }) => {
+      if (action.isMaintenance) return action;
+      return heldFor === undefined ? undefined : { ...action, aside: heldFor, ...baselineFieldOf(results) };
+    },
     run: async (
       deps: DrainDeps,
-      { project, hasSettings, baseline, flush, direct, aside: heldFor = 0 },
+      { project, hasSettings, baseline, flush, direct, aside: heldFor = 0, isMaintenance },
       options,
     ) => {
+      if (isMaintenance) return waitUntilDrained(deps, { project, network }, options);
       const finished = new AbortController();
       if (flush) flushInBackground(deps.store, options, finished.signal);
       try {

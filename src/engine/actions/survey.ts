@@ -91,6 +91,8 @@ export const surveyResult = z.object({
       role: z.enum(['leader', 'replica']).optional(),
       /** The container has exited with status 0, and Docker does not restart it. */
       completed: z.boolean().optional(),
+      /** The image ID of a service that has the files of a database, even if it is stopped. */
+      databaseImage: z.string().optional(),
     }),
   ),
   /** For an app on several nodes: whether this node serves its sites, and all hosts over TLS. */
@@ -248,6 +250,7 @@ export const surveyStep = defineNodeStep({
         lasting: isLasting(container, deployRoot),
         role: container.health === 'healthy' ? container.member?.role : undefined,
         ...(isCompletedTask(container) && { completed: true }),
+        ...(container.hasDatabaseFiles && !container.oneOff && { databaseImage: container.imageId }),
       })),
       running: containers.some(({ state, oneOff }) => !oneOff && ['running', 'restarting'].includes(state)),
       slowStop: extraStopSeconds(containers.filter(({ state }) => state === 'running')),

@@ -19,6 +19,7 @@ import {
 } from './coordinator.ts';
 import { copyStep } from './copy-mounts.ts';
 import { createStep } from './create.ts';
+import { convertStep, databasesStep } from './databases/steps.ts';
 import { drainStep } from './drain.ts';
 import { fetchStep } from './fetch.ts';
 import { type BoundSteps, stepGroup } from './group.ts';
@@ -48,6 +49,7 @@ import { writesStep } from './writes.ts';
 export const checkoutSteps = stepGroup(fetchStep, inspectStep);
 export const surveySteps = stepGroup(surveyStep, writesStep);
 export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep, compareStep);
+export const databaseSteps = stepGroup(databasesStep, convertStep);
 export const containerSteps = stepGroup(
   stopStep,
   createStep,
@@ -91,6 +93,7 @@ export const stepKinds = [
   ...checkoutSteps.kinds,
   ...surveySteps.kinds,
   ...imageSteps.kinds,
+  ...databaseSteps.kinds,
   ...containerSteps.kinds,
   ...proxySteps.kinds,
   ...lifecycleSteps.kinds,

@@ -100,7 +100,9 @@ export function openOperationLog(
       // Not awaited, because Consul itself may be the cause of the failure.
       if (pending) void rescueJournal(journal, lock, logger);
       // The CLI asks for confirmation after this refusal, so nobody should be alerted.
-      const isQuestion = failure?.reason === 'data-risk';
+      const isQuestion =
+        failure?.reason === 'data-risk' ||
+        (failure?.reason === 'database-conversion' && request.refusesDataRisks);
       const isCancelled = isQuestion || failure?.code === 'cancelled';
       const outcome = failure === undefined ? 'done' : isCancelled ? 'cancelled' : 'failed';
       // An operation with neither a plan nor an error repeats a request ID that is in the history

@@ -15,6 +15,7 @@ import type { EngineContext } from '../context.ts';
 import type { Action, Plan, Step } from '../plan.ts';
 import { createdSnapshotsOf, runAndReportStep, runPlan, sentBytesOf, stepWarningsOf } from '../runner.ts';
 import { findUnnamedVolumes, type RecordChange, recordUpdateOf } from './change.ts';
+import { conversionConsentError } from './conversion-consent.ts';
 import { createCoordinator } from './coordinate.ts';
 import { dataRiskError } from './data-risk-error.ts';
 import { assertInDeployScope, deployScopeError } from './deploy-scope.ts';
@@ -160,9 +161,10 @@ export async function runOperation(
           existing?.record.accepted_warnings?.plan ?? [],
           { isMove: placement.from?.master !== placement.to?.master },
         );
-        const refusal = deployScope
+        const riskError = deployScope
           ? deployScopeError(plan, existing, change)
           : request.refusesDataRisks && dataRiskError(plan, existing);
+        const refusal = riskError || conversionConsentError(plan, request);
         if (refusal) {
           for (const prepared of journal.prepared()) await undoPrepared(prepared);
           throw refusal;

@@ -33,6 +33,8 @@ export interface OperationRequest {
   dryRun?: boolean;
   /** The app may continue without the data that it has written into its release directory. */
   discardsWrites?: boolean;
+  /** The app may show the maintenance page while the data of its databases is converted. */
+  convertsDatabases?: boolean;
   /** Fails with the reason `data-risk` instead of running a plan that drops data or ends its protection. */
   refusesDataRisks?: boolean;
   /** Pending undos on the master do not block this operation. See `recoverOperation`. */
@@ -69,7 +71,14 @@ export function commonRequestFields(
     wait,
     planOnly,
     discardWrites,
-  }: { requestId?: string; wait: boolean; planOnly: boolean; discardWrites?: boolean },
+    convertDatabases,
+  }: {
+    requestId?: string;
+    wait: boolean;
+    planOnly: boolean;
+    discardWrites?: boolean;
+    convertDatabases?: boolean;
+  },
   emit: EmitProgress,
 ): Pick<
   OperationRequest,
@@ -81,6 +90,7 @@ export function commonRequestFields(
   | 'wait'
   | 'dryRun'
   | 'discardsWrites'
+  | 'convertsDatabases'
   | 'signal'
   | 'emit'
 > {
@@ -94,6 +104,7 @@ export function commonRequestFields(
     dryRun: planOnly,
     ...(deployScope && { deployScope }),
     ...(discardWrites && !deployScope && { discardsWrites: true }),
+    ...(convertDatabases && !deployScope && { convertsDatabases: true }),
     signal,
     emit,
   };

@@ -3,6 +3,7 @@ import { type CommonVolumes, commonVolumes } from '../../app/definition/common-v
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { PlanBuilder } from '../plan.ts';
+import { addPreviewConversion } from './conversion.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { addSourceTransfer } from './migrate.ts';
 
@@ -39,6 +40,7 @@ export function addDataCopy(steps: PlanBuilder, input: DeployInput): void {
       });
   }
   steps.add(master, `release the lock on ${source.name}`, { kind: 'unlock', app: source.name });
+  addPreviewConversion(steps, input, pairs);
 }
 
 export function copiedDataWarnings(input: DeployInput): Problem[] {

@@ -1,4 +1,5 @@
 import type { ReleaseComparison } from '../../app/changes/service-change.ts';
+import type { DatabaseConversion } from '../../app/databases/changes.ts';
 import type { Identity } from '../../app/identity.ts';
 import type { ImageOrigins } from '../../app/origins.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
@@ -85,6 +86,12 @@ export interface DeployInput {
   additionalSurveys: Readonly<Record<string, NodeSurvey>>;
   /** Set if an app with settings gets a new release on its master. */
   comparison?: ReleaseComparison | undefined;
+  /** The databases to convert, and the image IDs of the running ones by service. */
+  conversions?: { list: readonly DatabaseConversion[]; images: Record<string, string> } | undefined;
+  /** For a new preview with other database images: the IDs of the original's, by service. */
+  originalDatabases?: Record<string, string> | undefined;
+  /** The ID of the operation. A conversion needs it for the maintenance mode. */
+  requestId?: string;
   update: boolean;
   inMaintenance: boolean;
   /** The app's list of releases. */

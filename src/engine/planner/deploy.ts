@@ -11,6 +11,7 @@ import {
   balanceWarnings,
   isServedByOtherNodes,
 } from './balanced.ts';
+import { addConvertedReplica, addMaintenanceEnd, conversionWarnings } from './conversion.ts';
 import { copiedDataWarnings } from './copied-data.ts';
 import { clientCertificateWarnings, slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
 import { dataPathWarnings } from './data-path-warnings.ts';
@@ -86,11 +87,14 @@ export function planDeploy(input: DeployInput): DeployPlan {
     const { node, action } = writes.recheck;
     steps.add(node, 'check that the previous release has left no data behind', action, 'again');
   }
-  steps.commit('record the release in Consul');
+  steps.seal('record the release in Consul');
+  addMaintenanceEnd(steps, input);
+  steps.acknowledge();
   const sideBySide = startFirst ?? partial?.startFirst;
   if (sideBySide) addRetire(steps, input, sideBySide);
   if (partial) addDetach(steps, input, partial);
   if (data.from === 'snapshots') addSnapshotPromotion(steps, { ...input, choices: data.choices });
+  addConvertedReplica(steps, input);
   steps.inParallel(() => {
     if (old) addCleanup(steps, input, old);
     addAdditionalNodeCleanup(steps, input);
@@ -101,6 +105,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
   if (input.checksSlave) addSlaveCheck(steps, input);
   const warnings = [
     ...(writes?.warning ? [writes.warning] : []),
+    ...conversionWarnings(input),
     ...staysStoppedWarnings({ name, record }, old),
     ...deployPlanWarnings(input),
     ...volumeDriverWarnings(input),
@@ -231,6 +236,7 @@ function chooseStartFirst(input: DeployInput): ReturnType<typeof findStartFirstD
   const startFirstOrReason = findStartFirstDeploy(input);
   if (typeof startFirstOrReason !== 'object') return startFirstOrReason;
   if (input.comparison && 'restartsAll' in input.comparison) return input.comparison.restartsAll;
+  if (input.conversions) return 'a database is converted';
   if (runsScript(input)) return 'update.sh runs';
   // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
   if (input.record.trial) return 'the app is a preview';

@@ -4,6 +4,7 @@ import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
+import { addConversion, addConversionCutover } from './conversion.ts';
 import { addDataCopy } from './copied-data.ts';
 import { addStartupHold } from './cutover.ts';
 import type { DeployInput, ReleaseData } from './deploy-input.ts';
@@ -62,7 +63,8 @@ function addDestroyedAppRestore(
 function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
   const { identity, survey, oldSurvey = survey, inMaintenance } = input;
   const { name, project } = identity;
-  addCutover(steps, input, { old, survey: oldSurvey, nextSurvey: survey, inMaintenance });
+  if (input.conversions) addConversionCutover(steps, input, old);
+  else addCutover(steps, input, { old, survey: oldSurvey, nextSurvey: survey, inMaintenance });
   if (isOldMasterStoppedLast(input)) return;
   const { images, running } = oldSurvey;
   const deployment = deploymentOf(input.root, name, project, old);
@@ -99,6 +101,7 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   const volumes = all.filter((volume) => !jointlyWritten.includes(volume));
   if (volumes.length === 0) return '';
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'snapshot', volumes, project });
+  addConversion(steps, input, old, volumes);
   if (choices.length === 0) return from;
   // The release's own snapshots expire with it, but no other copy has the discarded writes.
   const discarded = choices.map(({ volume }) => volume).filter((volume) => survey.volumes.includes(volume));

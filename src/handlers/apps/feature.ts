@@ -21,6 +21,7 @@ import type { OperationsFeature } from '../operations/index.ts';
 import type { ReleasesFeature } from '../releases/index.ts';
 import { isAssignedAddress } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
+import type { TenantsFeature } from '../tenants/index.ts';
 import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { deployHandler } from './deploy/handler.ts';
 import { destroyHandler } from './destroy.ts';
@@ -57,6 +58,7 @@ export function appsFeature(
   { compose }: ReleasesFeature,
   { regainImage }: ImagesFeature,
   { runCopy }: ContainersFeature,
+  { tenants }: TenantsFeature,
   reconciler: { ready: Promise<void> },
 ): AppsFeature {
   const { config, consul, docker, store, proxies, watched, gossip, cluster, engine } = core;
@@ -115,6 +117,9 @@ export function appsFeature(
           vault,
           mountAccess,
           runCopy,
+          docker,
+          compose,
+          tenants,
           holdMs: config.cutover.hold,
         }),
       },

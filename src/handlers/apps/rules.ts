@@ -30,7 +30,7 @@ export const deployRule = {
   },
 };
 
-/** The operation ignores `discardWrites`. */
+/** The operation ignores `discardWrites` and `convertDatabases`. */
 const DEPLOY_TOKEN_FIELDS: readonly (keyof DeployRequest)[] = [
   'repo',
   'branch',
@@ -45,6 +45,7 @@ const DEPLOY_TOKEN_FIELDS: readonly (keyof DeployRequest)[] = [
   'rehearsal',
   'rehearsalId',
   'discardWrites',
+  'convertDatabases',
 ];
 
 /** Uses the stored URL and nodes, because a deploy would store those of the request. */

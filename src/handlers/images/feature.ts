@@ -6,7 +6,7 @@ import { createRegistry, type ImageRegistry } from '../../docker/images/registry
 import { createTagLister } from '../../docker/images/registry-api/tags.ts';
 import type { TrackPull } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
-import { imageSteps } from '../../engine/actions/table.ts';
+import { databaseSteps, imageSteps } from '../../engine/actions/table.ts';
 import type { AccessFeature } from '../access/index.ts';
 import type { DisksFeature } from '../disks/index.ts';
 import type { Core, Feature } from '../feature.ts';
@@ -105,6 +105,10 @@ export function imagesFeature(
         copyImagesFromNode,
         logLimits: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
       }),
+      {
+        ...databaseSteps.bind({ engine: docker, store, compose, tenants, faults: engine.faults }),
+        redactorOf: compose.redactor,
+      },
     ],
     jobs: () => [imageAgeJobs(node, outdated)],
     appKeyPrefix: IMAGE_AGE_PREFIX,

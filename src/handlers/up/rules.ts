@@ -82,8 +82,9 @@ const ALLOWED_FIELDS: readonly (keyof UpRequest)[] = [
   'requestId',
   'acceptDefaults',
   'refuseDataRisks',
-  // The operation ignores `discardWrites`, and rejects the deletion of a variable.
+  // The operation ignores the next two, and rejects the deletion of a variable.
   'discardWrites',
+  'convertDatabases',
   'variables',
   // These may only repeat the current values.
   'master',

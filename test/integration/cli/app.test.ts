@@ -245,6 +245,7 @@ describe('covey move', () => {
         newestImages: false,
         noSlave: false,
         discardWrites: false,
+        convertDatabases: false,
         trial: null,
       },
     ]);

@@ -46,6 +46,7 @@ const defaults = {
   from: '',
   requestId: '',
   discardWrites: false,
+  convertDatabases: false,
 };
 
 async function startRollbackPeer() {
@@ -85,7 +86,15 @@ test('rollback sends all options', async () => {
   expect(done).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('shop: done') });
   await covey('rollback', 'shop', '--data-only', '--plan', ...peer);
   expect(requests).toEqual([
-    { ...defaults, to: 'fi', codeOnly: true, wait: true, requestId: 'r1', discardWrites: true },
+    {
+      ...defaults,
+      to: 'fi',
+      codeOnly: true,
+      wait: true,
+      requestId: 'r1',
+      discardWrites: true,
+      convertDatabases: true,
+    },
     { ...defaults, dataOnly: true, planOnly: true },
   ]);
   expect(await covey('rollback', 'shop', '--data-only', '--code-only', '--yes', ...peer)).toMatchObject({

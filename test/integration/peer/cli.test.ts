@@ -57,6 +57,7 @@ describe('deploy', () => {
         newestImages: false,
         noSlave: false,
         discardWrites: false,
+        convertDatabases: false,
         trial: null,
       },
     ]);

@@ -77,6 +77,18 @@ test.each(cases)(
   },
 );
 
+test('a deploy converts a database only after a confirmation', async () => {
+  const ui = await openPage(`#/app/${app}/`);
+  const conversion = createWarning('database-conversion', { message: 'Service db has older data.' });
+  ui.responses.Plan = () => ({ plan: { steps: [], ...warningFields([conversion]) } });
+  await ui.click('Deploy');
+  await ui.shows(conversion.message);
+  expect(await ui.page.$('dialog [type=submit]:enabled')).toBeNull();
+  await ui.byRole('checkbox', 'Show the maintenance page and convert the database').click();
+  await ui.page.locator('dialog [type=submit]').click();
+  await expect.poll(() => ui.sent).toMatchObject({ Deploy: { convertDatabases: true } });
+});
+
 test('a rollback lists the settings that it changes, and discards no writes that its plan did not name', async () => {
   const ui = await openPage(`#/app/${app}/deployments`);
   const messages = ['The rollback changes variable KEY.', 'The rollback removes domain a.example.com.'];

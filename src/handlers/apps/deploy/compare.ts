@@ -58,6 +58,7 @@ function findFullRestartReason(
   input: DeployInput,
 ): string | undefined {
   const { data, update, release } = input;
+  if (input.conversions) return 'a database is converted';
   if (update && release.hasUpdateScript) return 'update.sh runs';
   if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
   if (volumesToImport(input).length > 0 || newDataVolumes(input).some(({ copy }) => copy))

@@ -30,6 +30,7 @@ import { blockedSlaveWarnings } from '../standby/slave-check.ts';
 import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
+import { checkDatabases, findOriginalDatabases } from './databases.ts';
 import { findEarlierData } from './earlier-data.ts';
 import { imageSelectionOf } from './selected-images.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
@@ -128,7 +129,10 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     ],
     now: Date.now(),
   };
-  const input = { ...gathered, comparison: await compareWithRunning(deps, deploy, gathered) };
+  const { conversions, warnings: databaseWarnings } = await checkDatabases(deps, deploy, gathered);
+  const originalDatabases = await findOriginalDatabases(deps, deploy, gathered);
+  const checked = { ...gathered, conversions, originalDatabases, requestId: operation.requestId };
+  const input = { ...checked, comparison: await compareWithRunning(deps, deploy, checked) };
   // A release that cannot be deployed needs no further checks, and no consent to discard writes.
   assertDeployable(input);
   const earlier = await findEarlierData(deps, input, operation);
@@ -145,7 +149,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     expected,
     writes,
     checksSlave: true,
-    lastWarnings: [...earlier.warnings, ...slaveWarnings],
+    lastWarnings: [...databaseWarnings, ...earlier.warnings, ...slaveWarnings],
     redact: tenantView && ((warning) => redactWarning(warning, tenantView)),
     review: await spec.review?.(record, release),
   });

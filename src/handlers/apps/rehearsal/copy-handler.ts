@@ -21,9 +21,10 @@ import {
 } from '../../containers/index.ts';
 import type { Vault } from '../../secrets/index.ts';
 import { loadAppOwner } from '../../tenants/index.ts';
+import { type CopyConversionDeps, withConversion } from './conversion.ts';
 import { type RehearsalCopy, rehearsalCopySchema } from './copy-request.ts';
 
-interface RehearsalCopyDeps extends ClusterContext {
+interface RehearsalCopyDeps extends ClusterContext, CopyConversionDeps {
   store: VolumeStore;
   vault: Pick<Vault, 'find' | 'open'>;
   mountAccess: Pick<MountAccess, 'imageUser'>;
@@ -38,11 +39,18 @@ export function rehearseReleaseHandler(deps: RehearsalCopyDeps): RpcHandlers['Pe
     streamCopyEvents(async (report) => {
       const copy = rehearsalCopySchema.parse(JSON.parse(request.copy));
       const app = { name: request.app, record: parseRecord(request.app, copy.record) };
-      const source = rehearsalSource(deps, app, copy);
+      const warnings: Problem[] = [];
+      const plain = rehearsalSource(deps, app, copy);
+      const { conversion } = copy;
+      const source = conversion
+        ? withConversion(deps, plain, conversion, (each) => warnings.push(each))
+        : plain;
       assertMemoryForCopy(deps, source);
       const tenant = await loadAppOwner(deps, app, undefined, signal);
       const result = await deps.runCopy({ ...source, tenant }, { signal, report });
-      const warnings = longWaitWarnings(result.startupMs ?? 0, deps.holdMs + copy.holdExtensionMs);
+      // A conversion holds no requests.
+      if (!conversion)
+        warnings.push(...longWaitWarnings(result.startupMs ?? 0, deps.holdMs + copy.holdExtensionMs));
       return { ...result, ...warningFields([...readWarnings(result), ...warnings]) };
     });
 }

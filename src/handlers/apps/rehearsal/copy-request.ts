@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { convertSchema } from '../../../engine/actions/databases/steps.ts';
 import { filledVolumeSchema } from '../../../engine/actions/filled-volumes.ts';
 import { baselineSchema } from '../../../engine/actions/readiness/baseline.ts';
 
@@ -10,6 +11,8 @@ export const rehearsalCopySchema = z.object({
   snapshots: z.record(z.string(), z.string()),
   /** The volumes that the deploy would create. */
   newVolumes: z.array(filledVolumeSchema),
+  /** The step with which the deploy would convert its databases. */
+  conversion: convertSchema.optional(),
   baseline: baselineSchema,
   /** The services that the deploy would replace while clients wait. */
   awaitedServices: z.array(z.string()),

@@ -11,7 +11,7 @@ import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { runningImagesOf } from '../../../engine/planner/release-steps.ts';
 import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
 import { snapshotResult } from '../../../engine/results.ts';
-import { createWarning, warningProgress } from '../../../lib/warnings.ts';
+import { createWarning, hasReason, warningProgress } from '../../../lib/warnings.ts';
 import { siteHeadersOf } from '../../containers/index.ts';
 import type { PlannedRelease } from '../deploy/plan.ts';
 import type { RequestedDeploy } from '../deploy/stages.ts';
@@ -58,9 +58,13 @@ export async function stageRelease(
     const warning = createWarning('rehearsal-lacks-data', { subject: path.path, message });
     operation.emit(warningProgress(operation.app, warning));
   }
+  for (const warning of plan.warnings.filter((each) => hasReason(each, 'database-conversion')))
+    operation.emit(warningProgress(operation.app, { ...warning, fix: '' }));
+  const conversion = plan.steps.map(({ action }) => action).find((action) => action.kind === 'convert');
   return {
     images,
     copy: {
+      conversion,
       record: formatRecord(record),
       baseline: await measureRunningApp(operation, input),
       snapshots: await copyData(operation, input, node),
@@ -123,6 +127,6 @@ async function copyData(
 /** Returns the services that the plan replaces while clients wait. */
 function awaitedServicesOf({ steps, services }: Plan, all: string[]): string[] {
   const has = (kind: Step['action']['kind']) => steps.some(({ action }) => action.kind === kind);
-  if (!services) return has('stop') ? all : [];
+  if (!services || has('convert')) return has('stop') ? all : [];
   return has('hold') ? services.filter(({ change }) => change !== 'kept').map(({ service }) => service) : [];
 }

@@ -136,6 +136,7 @@ export async function followedApp() {
         newestImages: false,
         noSlave: false,
         discardWrites: false,
+        convertDatabases: false,
         trial: null,
       };
       return Array.fromAsync(Cluster.Deploy({ ...request, ...flags }, { ...call, caller }));

@@ -1,0 +1,83 @@
+import { posix } from 'node:path';
+import { z } from 'zod';
+import { serviceLimitsOf } from '../../../access/service-limits.ts';
+import type { DatabaseMount } from '../../../app/databases/description.ts';
+import type { HelperContainer } from '../../../docker/attached-containers.ts';
+import type { TenantRunSettings } from '../../../docker/compose/tenancy.ts';
+
+const text = z.string().nullish();
+const words = z.array(z.string()).nullish();
+
+const serviceSchema = z.looseObject({
+  environment: z.record(z.string(), z.string().nullable()).nullish(),
+  entrypoint: words,
+  command: words,
+  user: text,
+  volumes: z
+    .array(
+      z.looseObject({
+        type: text,
+        source: text,
+        target: text,
+        read_only: z.boolean().nullish(),
+        volume: z.looseObject({ subpath: text }).nullish(),
+      }),
+    )
+    .nullish(),
+  configs: z.array(z.looseObject({ source: z.string(), target: text })).nullish(),
+});
+
+const modelSchema = z.looseObject({
+  services: z.record(z.string(), serviceSchema).default({}),
+  volumes: z.record(z.string(), z.looseObject({ name: text }).nullable()).nullish(),
+  configs: z.record(z.string(), z.looseObject({ file: text, content: text })).nullish(),
+});
+
+/** The parts of a compose service that its database server depends on. */
+export interface ServiceDefinition
+  extends Pick<z.output<typeof serviceSchema>, 'environment' | 'entrypoint' | 'command' | 'user'> {
+  mounts: (DatabaseMount & { isReadOnly: boolean })[];
+  /** Path in the container -> the text of a config that the compose file contains. */
+  inlineFiles: Record<string, string>;
+  /** The limits that apply to a tenant's containers. */
+  confinement: Pick<HelperContainer, 'limits' | 'runtime'>;
+}
+
+/**
+ * Returns the services of a compose model, by name.
+ * @param copies volume -> the volume that takes its place
+ */
+export function serviceDefinitionsOf(
+  model: unknown,
+  tenant: TenantRunSettings | undefined,
+  copies: Readonly<Record<string, string>> = {},
+): Map<string, ServiceDefinition> {
+  const { services, volumes, configs } = modelSchema.parse(model);
+  const define = (service: z.output<typeof serviceSchema>): ServiceDefinition => {
+    const definition: ServiceDefinition = {
+      ...service,
+      mounts: [],
+      inlineFiles: {},
+      confinement: tenant ? { limits: serviceLimitsOf(Object(service)), runtime: tenant.runtime } : {},
+    };
+    for (const { type, source, target, read_only: isReadOnly, volume } of service.volumes ?? []) {
+      if ((type !== 'volume' && type !== 'bind') || !source || !target) continue;
+      const name = volumes?.[source]?.name ?? source;
+      definition.mounts.push({
+        type,
+        source: type === 'volume' ? (copies[name] ?? name) : source,
+        subpath: volume?.subpath ?? '',
+        target: posix.resolve('/', target),
+        isReadOnly: Boolean(isReadOnly),
+      });
+    }
+    for (const config of service.configs ?? []) {
+      const { file, content } = configs?.[config.source] ?? {};
+      const target = posix.resolve('/', config.target || config.source);
+      if (file) definition.mounts.push({ type: 'bind', source: file, subpath: '', target, isReadOnly: true });
+      else if (content) definition.inlineFiles[target] = content;
+    }
+    return definition;
+  };
+  return new Map(Object.entries(services).map(([name, service]) => [name, define(service)]));
+}
