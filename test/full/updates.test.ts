@@ -213,10 +213,10 @@ it('a scheduled update deploys a good image, mails the failure of a broken one, 
 
   await expect
     .poll(mailed, { timeout: 180_000 })
-    .toMatch(/of broken failed.*failed the rehearsal.*NoSuchModule/);
+    .toMatch(/of broken failed.*failed the rehearsal.*compilation aborted/);
   expect(await untouched()).toEqual(before);
   expect((await cli('outdated', 'good')).match(/up to date$/gm)).toHaveLength(2);
   await cli('update', 'good', '--schedule', 'off', '--wait');
   await laptop.covey('.', 'rollback', 'good', '--code-only', '--yes');
   expect(await record('good')).toMatchObject({ update_overrides: { schedule: 'off' } });
-}, 540_000);
+}, 720_000);

@@ -1,8 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { CoveyError } from '../../lib/errors.ts';
+import { updateScheduleText } from '../../lib/update-schedule-text.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { resolveAppName } from '../names/resolve.ts';
+import { type ConfirmationOptions, runOperationOnPeer } from '../operate.ts';
+import { print, sanitizeLine } from '../output.ts';
+import { withPeer } from '../session.ts';
 
 interface UpdateScheduleOptions extends ConfirmationOptions {
   schedule?: string;
@@ -30,7 +34,7 @@ const scheduleOptions = (): Option[] => [
 
 /** Adds the options that change the schedule to `covey app update`. */
 export function addUpdateScheduleFlags(command: Command): Command {
-  for (const option of scheduleOptions()) command.addOption(option.conflicts('rehearse'));
+  for (const option of scheduleOptions()) command.addOption(option.conflicts(['rehearse', 'keep']));
   return command;
 }
 
@@ -38,7 +42,7 @@ export const changesUpdateSchedule = (options: UpdateScheduleOptions): boolean =
   scheduleOptions().some((option) => option.attributeName() in options);
 
 export async function scheduleUpdates(
-  app: string,
+  name: string,
   options: UpdateScheduleOptions,
   command: Command,
 ): Promise<void> {
@@ -49,6 +53,15 @@ export async function scheduleUpdates(
   const setsTimes = schedule !== undefined && schedule !== 'off';
   const zone = options.zone ?? (setsTimes ? Intl.DateTimeFormat().resolvedOptions().timeZone : '');
   const requestId = options.requestId || randomUUID();
-  const request = { app, schedule, zone, minAge, rehearse, asDeclared, wait, requestId };
-  await runOperationCommand(command, clusterMethods.ScheduleUpdates, request, options);
+  const request = { schedule, zone, minAge, rehearse, asDeclared, wait, requestId, planOnly: options.plan };
+  await withPeer(command, async (session) => {
+    const { connection, signal, json } = session;
+    const app = await resolveAppName(name, session);
+    await runOperationOnPeer(session, clusterMethods.ScheduleUpdates, { ...request, app });
+    if (options.plan || json) return;
+    const updates = (await connection.call(clusterMethods.App, { app }, { signal })).app?.updates;
+    print(
+      updates ? `Updates run ${sanitizeLine(updateScheduleText(updates))}.` : 'Scheduled updates are off.',
+    );
+  });
 }

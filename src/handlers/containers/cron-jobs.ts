@@ -301,17 +301,15 @@ function jobFinding(app: string, job: string, run: CronRun): AppFinding {
     return { app, reason: 'cron-job-failed', subject: job, ...finding };
   }
   const { tried, triedInRehearsal } = hasFailedImages(run) ? failedImagesOf(run) : failedImagesOf();
-  const rehearsalHint =
-    `The app was not changed. Run \`covey app update ${app} --rehearse\` for details. If the app cannot ` +
-    `start in isolation, run \`covey app update ${app} --rehearse-first off\`.`;
+  const nextStep = triedInRehearsal
+    ? `The app was not changed. Run \`covey app update ${app} --rehearse\` for details. If the app cannot ` +
+      `start in isolation, run \`covey app update ${app} --rehearse-first off\`.`
+    : `${hint} Scheduled updates wait for newer images. To deploy these, run \`covey app update ${app}\`.`;
   return {
     app,
     reason: 'update-failed',
     // With the images as its subject, the failure of later images is a new problem and a new notification.
     ...(tried && { subject: tried }),
-    ...errorFinding(
-      `a scheduled job of ${app} failed: ${run.error}`,
-      triedInRehearsal ? rehearsalHint : hint,
-    ),
+    ...errorFinding(`a scheduled job of ${app} failed: ${run.error}`, tried ? nextStep : hint),
   };
 }

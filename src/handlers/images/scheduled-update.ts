@@ -28,8 +28,8 @@ const REGISTRY_FAILURE =
 /** The errors of a deploy that has not got as far as trying the images. */
 const OBSTACLE_ERRORS: readonly ErrorCode[] = ['locked', 'denied', 'conflict', 'cancelled'];
 
-/** The length limit for the cause of a failure, which notifications show. */
-const MAX_ERROR_CHARS = 400;
+/** The length limit for the cause of a failure, which notifications show with a container's last output. */
+const MAX_ERROR_CHARS = 800;
 
 /** A failure with neither `tried` nor `disrupted` is retried before the next scheduled time. */
 interface UpdateFailure extends FailedImages {
@@ -125,6 +125,8 @@ function blamesImages(
   { code, reason, message }: CoveyError,
   { isRehearsing, disrupted }: UpdateAttempt,
 ): boolean {
+  // Only a user can consent to a conversion.
+  if (reason === 'database-conversion') return true;
   if (isRehearsing) return reason === 'rehearsal-failed';
   if (TRANSIENT_DEPLOY_ERRORS.has(code)) return false;
   return Boolean(disrupted) || !(OBSTACLE_ERRORS.includes(code) || REGISTRY_FAILURE.test(message));

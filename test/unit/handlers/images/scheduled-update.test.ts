@@ -227,6 +227,17 @@ it.each(['unavailable', 'refused', 'locked', 'cancelled', 'timeout', 'not-found'
   },
 );
 
+it('reports images that need consent to convert a database, and does not try them again', async () => {
+  const refusal = new CoveyError('refused', 'db needs a conversion.', { reason: 'database-conversion' });
+  const { run, calls } = rehearsedUpdate((kind) => {
+    if (kind === 'deploy') throw refusal;
+  });
+  const failure = await run();
+  expect(failure).toMatchObject({ error: 'update: db needs a conversion.', tried: 'node:24@sha256:b' });
+  expect(await run(failure)).toEqual(failure);
+  expect(calls).toHaveLength(2);
+});
+
 it('does not deploy a rehearsal if the app has entered maintenance in the meantime', async () => {
   const { run, calls } = rehearsedUpdate((_, kv) => kv.write('maintenance/shop', ''));
   expect(await run()).toBeUndefined();
