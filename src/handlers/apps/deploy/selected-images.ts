@@ -10,10 +10,10 @@ const MAX_IMAGE_DIGESTS = 200;
  * @throws CoveyError `invalid`
  */
 export function parseImageDigests(
-  references: readonly string[],
+  references: readonly string[] | undefined,
   isUpdate: boolean,
 ): ReadonlyMap<string, string> | undefined {
-  if (references.length === 0) return undefined;
+  if (!references?.length) return undefined;
   if (!isUpdate)
     throw new CoveyError(
       'invalid',
