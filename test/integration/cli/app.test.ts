@@ -243,10 +243,13 @@ describe('covey move', () => {
         fromReplica: false,
         sameCommit: true,
         newestImages: false,
+        imageDigests: [],
         noSlave: false,
         discardWrites: false,
         convertDatabases: false,
         trial: null,
+        rehearsal: null,
+        rehearsalId: '',
       },
     ]);
   });

@@ -55,10 +55,13 @@ describe('deploy', () => {
         fromReplica: false,
         sameCommit: false,
         newestImages: false,
+        imageDigests: [],
         noSlave: false,
         discardWrites: false,
         convertDatabases: false,
         trial: null,
+        rehearsal: null,
+        rehearsalId: '',
       },
     ]);
     expect(withoutTimes(stdout).split('\n')).toEqual([
