@@ -51,6 +51,7 @@ async function writeProject(allowed: string[], variables: object = {}): Promise<
 }
 
 beforeAll(async () => {
+  await lab.copyImageToMachines(images.node);
   laptop = await createLaptop();
   await writeProject([]);
   await laptop.covey(

@@ -26,6 +26,11 @@ describe('a preview', () => {
   });
 
   const preview = { of: 'shop_master', label: 'cart', hosts: {}, until: 0 };
+  it('stays offline if it is deployed again', () => {
+    const existing = { ...target, record: recordWith({ trial: { ...preview, offline: true } }) };
+    expect(describePreview(shop, existing, { label: '', until: 0 }, now).offline).toBe(true);
+  });
+
   const balanced = { nodes: [], services: ['db'], hosts: [], quorum: ['db'] };
   it.each<[string, Parameters<typeof describePreview>, string]>([
     [

@@ -2,8 +2,9 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { NO_LIMITS } from '../../../../src/access/people.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { tenantComposeKeys } from '../../../../src/app/tenant/policy.ts';
+import { checkTenantPolicy, tenantComposeKeys } from '../../../../src/app/tenant/policy.ts';
 import { pinModel, unpinModel } from '../../../../src/docker/compose/pinned.ts';
 import { markAsPreview, toPreviewModel } from '../../../../src/docker/compose/preview.ts';
 import { previewModelSchema } from '../../../../src/docker/preview/model.ts';
@@ -257,4 +258,57 @@ describe('settings that point at ports of the nodes', () => {
 it('does not check a release that is not a preview', async () => {
   await rm(join(dir, '.git'), { recursive: true });
   expect(await check(preview({ privileged: true }))).toEqual([]);
+});
+
+describe('an offline preview', () => {
+  const app = {
+    name: project,
+    services: {
+      web: { image: 'shop', networks: { cluster_default: null, back: null }, dns: ['127.0.0.53'] },
+      db: { image: 'postgres', networks: { back: { aliases: ['sql'] } } },
+      agent: { image: 'agent', network_mode: 'service:db' },
+    },
+    networks: { ...networks, back: { enable_ipv6: true } },
+    'x-covey': { rehearsal: { 'allow-hosts': ['api.example.com'] } },
+  };
+  const offline = (model: object = app) => toPreviewModel(model, { hosts, offline: true, project, dir });
+
+  it('of a tenant passes the policy, and is pinned to internal networks with links to the relays', () => {
+    const scope = {
+      limits: NO_LIMITS,
+      project,
+      releaseDir: dir,
+      leaving: new Set<string>(),
+      driver: 'ours',
+      taken: [],
+    };
+    expect(checkTenantPolicy(offline(), scope, [])).toEqual([]);
+    const options = { images: {}, logLimits: undefined, tenant: { name: 'anna' } };
+    const pinned = previewModelSchema.parse(withPreviewNetwork(pinModel(offline(), options), true));
+    expect(pinned.networks).toEqual({
+      cluster_default: { name: `covey-tenant-_offline-${project}`, external: true },
+      'covey-offline': expect.objectContaining({
+        internal: true,
+        driver_opts: { 'com.docker.network.bridge.name': expect.stringMatching(/^cvt-off\w{8}$/) },
+      }),
+    });
+    expect(pinned.services.db).toMatchObject({
+      dns: ['127.0.0.1'],
+      external_links: expect.arrayContaining([expect.stringMatching(/^covey-relay-\w+:api.example.com$/)]),
+    });
+    expect(pinned.services.agent).not.toHaveProperty('dns');
+  });
+
+  it('has the same declared model after pinning', () => {
+    const pinned = withPreviewNetwork(pinModel(offline(), { images: {}, logLimits: undefined }), true);
+    const { services, networks: own } = previewModelSchema.parse(offline());
+    const unpinned = previewModelSchema.parse(unpinModel(withoutPreviewNetwork(pinned)));
+    expect([unpinned.services, unpinned.networks]).toEqual([services, own]);
+  });
+
+  it("may have a node's address in a variable, because it cannot reach the node", async () => {
+    await markAsPreview(dir, hosts, true);
+    const web = { ...joined, image: 'shop', environment: { DB_HOST: '192.0.2.11' } };
+    expect(await check(offline({ name: project, services: { web }, networks }))).toEqual([]);
+  });
 });
