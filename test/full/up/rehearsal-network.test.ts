@@ -1,8 +1,9 @@
 // The lab's git server stands for a host on the internet.
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { images, names } from '../../../lab/settings.ts';
-import { must } from '../../e2e/support.ts';
+import { projectOf } from '../../../src/app/identity.ts';
+import { eventually, must } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 
 const APP = 'caller';
@@ -39,6 +40,7 @@ async function writeProject(allowed: string[], variables: object = {}): Promise<
     image: images.node,
     command: ['node', '/app/server.cjs'],
     init: true,
+    restart: 'unless-stopped',
     volumes: ['./server.cjs:/app/server.cjs:ro', 'data:/data'],
     environment: { TARGETS: JSON.stringify(targets), ...variables },
   };
@@ -75,7 +77,7 @@ afterAll(async () => {
 it('a release that needs a host fails the rehearsal, and the hint names the setting', async () => {
   await writeProject([], { NEEDS: 'web' });
   const { exitCode, all } = await laptop.attempt(APP, ['up', '--rehearse']);
-  expect(exitCode).toBe(1);
+  expect(exitCode).toBe(2);
   expect(all).toMatch(/no license.*x-covey\.rehearsal\.allow-hosts/s);
 });
 
@@ -85,4 +87,36 @@ it('a rehearsal reaches the hosts that its own release allows, but no other port
   expect(output).toContain('“reached: web”');
   expect(output).toContain(`allowed hosts: ${OUTSIDE}, ${MASTER}`);
   expect(await must('node2', 'docker', 'ps', '--all', '--quiet', '--filter', 'name=covey-relay')).toBe('');
+});
+
+it('a kept rehearsal reaches the same hosts, also after a reboot of its node', async () => {
+  await laptop.covey(APP, 'up', '--rehearse', '--keep');
+  const apps: { name: string; trial: { of: string } | null }[] = JSON.parse(
+    await laptop.covey(APP, 'app', 'list', '--json'),
+  ).apps;
+  const preview = apps.find(({ trial }) => trial?.of === APP)?.name ?? '';
+  onTestFinished(async () => void (await laptop.covey(APP, 'app', 'destroy', preview, '--yes')));
+  // Caddy requests the container, because the site needs a sign-in.
+  const get = `exec 3<>/dev/tcp/${projectOf(preview)}-web-1/8000; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
+  const page = () => must('node2', 'docker', 'exec', 'covey-caddy', 'bash', '-c', get).catch(String);
+  expect(await page()).toContain('reached: web<');
+  const print =
+    "fetch('http://' + process.argv[1]).then(() => console.log('open'), () => console.log('closed'))";
+  const fromOneOff = (host: string) =>
+    laptop.covey(APP, 'run', preview, 'web', '--', 'node', '-e', print, host);
+  expect(await fromOneOff(OUTSIDE)).toContain('open');
+  expect(await fromOneOff(await lab.address('node1'))).toContain('closed');
+
+  await lab.kill('node2');
+  await lab.start('node2');
+  const rules = () =>
+    must('node2', 'docker', 'exec', 'covey-peer', 'iptables-nft', '-t', 'mangle', '-S').catch(String);
+  await eventually(rules, (text) => text.includes('cvt-off+'), 120_000, 1_000);
+  await eventually(page, (text) => text.includes('reached: web<'), 120_000, 1_000);
+  await eventually(
+    () => fromOneOff(OUTSIDE).catch(String),
+    (text) => text.includes('open'),
+    60_000,
+    1_000,
+  );
 });
