@@ -62,6 +62,7 @@ const service = z.looseObject({
   labels: z.record(z.string(), z.string()).nullish(),
   cap_add: texts,
   security_opt: texts,
+  post_start: z.array(z.looseObject({})).nullish(),
   volumes_from: texts,
   env_file: z.array(z.looseObject({ path: z.string() })).nullish(),
   volumes: z.array(mount).nullish(),
@@ -238,6 +239,10 @@ function isolateService(
       cap_add: declared.cap_add.filter((each) => CONFINED_CAPABILITIES.includes(each)),
     }),
     ...(declared.security_opt && { security_opt: declared.security_opt.filter(isConfinedSecurityOption) }),
+    // A hook may migrate the data.
+    ...(declared.post_start && {
+      post_start: declared.post_start.map(({ privileged: __, ...hook }) => hook),
+    }),
     ...(declared.volumes_from && {
       volumes_from: declared.volumes_from.filter((each) => !each.startsWith('container:')),
     }),

@@ -68,6 +68,11 @@ describe('isolation from the node and the live app', () => {
     expect(copied(declared).web).not.toHaveProperty(key);
   });
 
+  it('runs `post_start` hooks, but without privileges', () => {
+    const { web } = copied({ post_start: [{ command: ['migrate'], user: 'root', privileged: true }] });
+    expect(web).toHaveProperty('post_start', [{ command: ['migrate'], user: 'root' }]);
+  });
+
   it('drops unsafe capabilities, volumes of other containers and remote logging', () => {
     const { web } = copied({
       cap_add: ['NET_ADMIN', 'CHOWN'],
