@@ -9,7 +9,7 @@ import { runOperationOnPeer } from '../operate.ts';
 import { print } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { printSiteLogin } from '../up/site-access.ts';
-import { DEFAULT_PREVIEW_LIFETIME, printPreview } from './preview.ts';
+import { DEFAULT_PREVIEW_LIFETIME, printPreview } from './preview-summary.ts';
 
 interface PassedRehearsal {
   app: string;

@@ -7,7 +7,7 @@ import { deployPreview, type PreviewSpec, previewBranchOf } from '../../workflow
 import { findDeployedApp, listApps } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
 import { APP_HELP } from '../options.ts';
-import { formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
+import { print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import {
   addSiteAccessFlags,
@@ -16,6 +16,7 @@ import {
   readSiteAccess,
   type SiteAccessFlags,
 } from '../up/site-access.ts';
+import { DEFAULT_PREVIEW_LIFETIME, printPreview } from './preview-summary.ts';
 
 const help = `
 A preview runs the branch on a copy of the app's replicated volumes, under its
@@ -43,8 +44,6 @@ const DIRECTORY_PATH = /^(\.\.?([\\/]|$)|[\\/]|[A-Za-z]:)|[\\/]$/;
 
 /** The default host name prefix for the preview of a directory. */
 const DIRECTORY_LABEL = 'preview';
-
-export const DEFAULT_PREVIEW_LIFETIME = '7d';
 
 interface Options extends SiteAccessFlags {
   public?: boolean;
@@ -157,17 +156,4 @@ async function warnAboutSharedNode({ name, master }: App, { json, shorten }: Cli
   const warning = `The preview runs on ${master}, the master of ${name}, and shares its CPUs, memory and disk. Use \`--master\` to choose another node.`;
   if (json) printJson({ warning });
   else print(sanitizeLine(`warning: ${await shorten(warning)}`));
-}
-
-/** Prints the preview's URLs, its expiry and how to remove it. */
-export async function printPreview(name: string, session: CliSession): Promise<void> {
-  const app = (await listApps(session)).find((each) => each.name === name);
-  if (session.json || !app) return;
-  for (const url of app.urls) print(sanitizeLine(url));
-  const until = app.trial?.until;
-  print(
-    until
-      ? `The preview and its data will be removed at ${formatUtcTime(until)}, or by \`covey app destroy ${name}\`.`
-      : `The preview does not expire. Run \`covey app destroy ${name}\` to remove it and its data.`,
-  );
 }
