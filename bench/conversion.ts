@@ -53,7 +53,7 @@ async function expectRows(): Promise<void> {
 try {
   await source.start(old);
   const pgbench = ['pgbench', '--initialize', '--quiet', '--foreign-keys', `--scale=${values.scale}`];
-  await run(['docker', 'exec', source.container, ...pgbench, '--username=postgres']);
+  await run(['docker', 'exec', source.container, ...pgbench, '--username=postgres', 'postgres']);
   const size = await source.sql("SELECT pg_size_pretty(pg_database_size('postgres'))");
   await source.stop();
   const rounds: { byHand: number; covey: number }[] = [];

@@ -57,8 +57,10 @@ export async function findConversions(
   compose: Compose,
   releases: Record<'running' | 'next', DatabaseRelease>,
 ): Promise<LocalConversion[]> {
-  const next = await inspectDatabases(site, compose, releases.next);
-  const running = next.length === 0 ? [] : await inspectDatabases(site, compose, releases.running);
+  const [running, next] = await Promise.all([
+    inspectDatabases(site, compose, releases.running, 'old'),
+    inspectDatabases(site, compose, releases.next, 'new'),
+  ]);
   const descriptionsOf = (all: InspectedDatabase[]) => all.map(({ description }) => description);
   const { conversions, problems } = findDatabaseChanges(descriptionsOf(running), descriptionsOf(next));
   const refusal = problems.find(({ isWarning }) => !isWarning);

@@ -69,7 +69,10 @@ done`;
 
 const PROBE_TIMEOUT_MS = 2 * MINUTE_MS;
 
-export const helperNameOf = (project: string, role: 'probe' | 'old' | 'new'): string =>
+/** The containers of the old and the new image run at the same time, so they need different names. */
+export type HelperRole = 'old' | 'new';
+
+export const helperNameOf = (project: string, role: HelperRole): string =>
   `covey-database-${role}-${project}`;
 
 /** Returns the services of a release that run a database server on a mount. It changes no data. */
@@ -77,6 +80,7 @@ export async function inspectDatabases(
   site: DatabaseSite,
   compose: Compose,
   { folder, project, images = {}, except = {}, copies }: DatabaseRelease,
+  role: HelperRole = 'new',
 ): Promise<InspectedDatabase[]> {
   const { engine, tenant, signal } = site;
   const definitions = serviceDefinitionsOf(await compose.config(folder, project, { signal }), tenant, copies);
@@ -93,7 +97,7 @@ export async function inspectDatabases(
     // An image of that name may belong to another owner.
     if (isEstimate && !isBuilt && !tenant) image = await engine.imageConfig(name, { signal });
     if (image !== undefined && image.id === except[service]) continue;
-    const facts = image ? await probeImage(site, definition, image) : estimateByName(definition, name);
+    const facts = image ? await probeImage(site, definition, image, role) : estimateByName(definition, name);
     const mounts = writableMountsOf(definition);
     if (facts)
       found.push({ description: { ...facts, service, image: name, isEstimate, mounts }, definition, image });
@@ -125,6 +129,7 @@ async function probeImage(
   site: DatabaseSite,
   definition: ServiceDefinition,
   image: ImageConfig,
+  role: HelperRole,
 ): Promise<Facts | undefined> {
   const { engine, project, signal } = site;
   const environment = { ...parseEnvironment(image.environment), ...definition.environment };
@@ -142,7 +147,7 @@ async function probeImage(
     probeMounts.push({ ...storage, target: `/covey-${index}`, isReadOnly: true });
     locations.set(posix.join(`/covey-${index}`, location.subpath), location);
   }
-  const name = helperNameOf(project, 'probe');
+  const name = helperNameOf(project, role);
   const { stdout } = await withHelperContainer(
     engine,
     { name, project, image: image.id, mounts: probeMounts, ...definition.confinement },

@@ -5,14 +5,14 @@ import { CoveyError } from '../../../lib/errors.ts';
 import { withOutput } from '../../../lib/output-block.ts';
 import { pollWithoutTimeout } from '../../../lib/retry.ts';
 import { type DataDirectory, WORK_DIRECTORY_NAME } from './data-directory.ts';
-import { type DatabaseSite, helperNameOf, type InspectedDatabase } from './inspect.ts';
+import { type DatabaseSite, type HelperRole, helperNameOf, type InspectedDatabase } from './inspect.ts';
 
 /** The paths in a helper container: the volume with the data, and a short link to the work directory. */
 export const VOLUME_PATH = '/covey-volume';
 export const WORK_PATH = '/covey-work';
 
 /** Both servers have their socket in the work directory, so they need different ports. */
-export const PORTS = { old: 5432, new: 5433 };
+const PORTS = { old: 5432, new: 5433 };
 
 const ERROR_OUTPUT_BYTES = 2_000;
 const READY_INTERVAL_MS = 100;
@@ -57,7 +57,7 @@ export interface PostgresTools {
 /** Runs `work` in a container of a database's image, with the service's volumes and configuration files. */
 export async function withPostgresTools<T>(
   site: DatabaseSite,
-  { role, database, data }: { role: keyof typeof PORTS; database: InspectedDatabase; data: DataDirectory },
+  { role, database, data }: { role: HelperRole; database: InspectedDatabase; data: DataDirectory },
   work: (tools: PostgresTools) => Promise<T>,
 ): Promise<T> {
   const { engine, project, signal } = site;

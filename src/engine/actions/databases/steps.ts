@@ -138,7 +138,7 @@ export const convertStep = defineNodeStep({
   warnings: (result) => readWarnings(z.object({ warningDetails: warningDetailsSchema }).parse(result)),
   undo: async (deps, { project, databases, newVolumes }, _result, { signal, report }) => {
     const { engine, store } = deps;
-    for (const role of ['probe', 'old', 'new'] as const)
+    for (const role of ['old', 'new'] as const)
       await removeHelperContainer(engine, helperNameOf(project, role));
     // A restarted peer may have started them, and they must not change the paths that are removed.
     await stopContainers(engine, project, { signal, report });
