@@ -4,7 +4,7 @@ import { dataLocationsOf, isMountedForData, isSameLocation, isSameStorage } from
 import { findMysqlProblem } from './mysql.ts';
 
 /** A database that has data. */
-export type StoredDatabase = Database & { data: NonNullable<Database['data']> };
+type StoredDatabase = Database & { data: NonNullable<Database['data']> };
 
 /** Work on a database's data, without which the next release must not start. */
 export interface DatabaseConversion {
@@ -25,7 +25,7 @@ export interface DatabaseProblem {
   isWarning?: boolean;
 }
 
-export interface DatabaseChanges {
+interface DatabaseChanges {
   conversions: DatabaseConversion[];
   problems: DatabaseProblem[];
 }

@@ -87,7 +87,7 @@ const REMOVE_COLUMN_VERSIONS = `UPDATE pg_attribute
 SET attoptions = nullif(ARRAY(SELECT o FROM unnest(attoptions) o WHERE o !~ '^pg_attver='), '{}')
 WHERE attoptions::text ~ 'pg_attver=';`;
 
-export interface DumpOptions {
+interface DumpOptions {
   old: PostgresTools;
   new: PostgresTools;
   /** The old data directory in its container, and its path in the volume. */
@@ -100,7 +100,7 @@ export interface DumpOptions {
   onPhase(phase: 'roles' | 'data' | 'indexes' | 'verify', detail: string): Promise<void>;
 }
 
-export interface DumpResult {
+interface DumpResult {
   /** The number of rows that both servers have. */
   rows: number;
   /** Sentences about everything that has not been carried over. */
