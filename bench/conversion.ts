@@ -5,8 +5,7 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
 import { pipe, run } from '../lab/run.ts';
-import { ensureImage } from '../test/real-apps/images.ts';
-import { createDatabaseHost } from '../test/support/database-host.ts';
+import { createDatabaseHost, postgresImage } from '../test/support/database-host.ts';
 import { markdown } from './markdown.ts';
 import { median } from './statistics.ts';
 
@@ -18,8 +17,8 @@ const service = {
   volumes: ['data:/var/lib/postgresql/data'],
   environment: { POSTGRES_PASSWORD: 'only-for-the-bench' },
 };
-const old = { ...service, image: await ensureImage('postgres-15') };
-const next = { ...service, image: await ensureImage('postgres') };
+const old = { ...service, image: await postgresImage(15) };
+const next = { ...service, image: await postgresImage(17) };
 const source = await createDatabaseHost('covey-bench-old');
 const target = await createDatabaseHost('covey-bench-new');
 

@@ -13,6 +13,7 @@ import { runCommand } from '../../src/lib/command.ts';
 import { isDirectory } from '../../src/lib/files.ts';
 import type { Problem } from '../../src/lib/problem.ts';
 import { pollUntil } from '../../src/lib/retry.ts';
+import { ensureImage } from '../real-apps/images.ts';
 import { dockerTools } from './docker-tools.ts';
 
 /** The compose definition of the service `db`. Its volumes are named `data` and `home`. */
@@ -27,6 +28,10 @@ export interface DatabaseService {
 export type DatabaseHost = Awaited<ReturnType<typeof createDatabaseHost>>;
 
 const docker = async (...args: string[]) => (await runCommand('docker', args, { timeoutMs: 600_000 })).stdout;
+
+/** Provides the image of a major version, and returns its tag. */
+export const postgresImage = (major: 15 | 17 | 18): Promise<string> =>
+  ensureImage(major === 17 ? 'postgres' : `postgres-${major}`);
 
 /** Runs a database on the host's Docker, with plain directories in place of covey's volumes. */
 export async function createDatabaseHost(project: string) {

@@ -8,6 +8,7 @@ import {
   createDatabaseHost,
   type DatabaseHost,
   type DatabaseService,
+  postgresImage,
 } from '../../../support/database-host.ts';
 
 const CLASSIC = 'data:/var/lib/postgresql/data';
@@ -46,9 +47,7 @@ async function expectNotes(service: DatabaseService): Promise<void> {
 }
 
 beforeAll(async () => {
-  images[15] = await ensureImage('postgres-15');
-  images[17] = await ensureImage('postgres');
-  images[18] = await ensureImage('postgres-18');
+  for (const major of [15, 17, 18] as const) images[major] = await postgresImage(major);
 }, 1_200_000);
 afterAll(async () => {
   for (const tag of derivedImages) await runCommand('docker', ['image', 'rm', tag]);
