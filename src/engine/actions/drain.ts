@@ -105,7 +105,8 @@ export const createDrainStep = (network: string) =>
       try {
         // These same containers were running before.
         const target = { ...action, baseline: baselineOf(result), isKnown: () => true, isUrgent: true };
-        await waitUntilUp(deps, target, options, network);
+        // The maintenance page would otherwise stay until Docker's next health check.
+        await waitUntilUp(deps, { ...target, managesTraffic: action.isMaintenance }, options, network);
       } catch (thrown) {
         options.signal.throwIfAborted();
         // The held requests must be released even if the app is down.

@@ -27,12 +27,12 @@ export function addConversionCutover(steps: PlanBuilder, input: DeployInput, old
   });
 }
 
-/** Adds the conversion. The app must be stopped, and a step must have taken snapshots of `snapshotted`. */
+/** Adds the conversion. The app must be stopped, and the step `from` must have taken snapshots of `snapshotted`. */
 export function addConversion(
   steps: PlanBuilder,
   input: DeployInput,
   old: AppRecord,
-  snapshotted: string[],
+  { from, snapshotted }: { from: string; snapshotted: string[] },
 ): void {
   const { identity, releaseDir, record, conversions } = input;
   if (conversions === undefined) return;
@@ -49,6 +49,7 @@ export function addConversion(
     }),
     newVolumes: emptyVolumesOf(input),
     snapshotted,
+    from,
   });
 }
 

@@ -101,7 +101,7 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
   const volumes = all.filter((volume) => !jointlyWritten.includes(volume));
   if (volumes.length === 0) return '';
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'snapshot', volumes, project });
-  addConversion(steps, input, old, volumes);
+  addConversion(steps, input, old, { from, snapshotted: volumes });
   if (choices.length === 0) return from;
   // The release's own snapshots expire with it, but no other copy has the discarded writes.
   const discarded = choices.map(({ volume }) => volume).filter((volume) => survey.volumes.includes(volume));

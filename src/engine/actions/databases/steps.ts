@@ -2,14 +2,14 @@ import { z } from 'zod';
 import { databaseSchema } from '../../../app/databases/description.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { removeHelperContainer } from '../../../docker/helper-container.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Faults } from '../../../lib/faults.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
 import { readWarnings } from '../../../lib/warnings.ts';
 import { imageIdsSchema } from '../../results.ts';
 import type { NodeTenants } from '../admit.ts';
-import { defineNodeStep, releaseLocationFields } from '../kind.ts';
+import { defineNodeStep, fillSnapshots, releaseLocationFields } from '../kind.ts';
 import { stopContainers } from '../stop-containers.ts';
 import { assertVolumesUnused, removeAddedVolumes, type VolumeDeps } from '../volume-undo.ts';
 import { type ConversionSite, convertDatabase, findConversions, type LocalConversion } from './convert.ts';
@@ -74,6 +74,9 @@ export const convertSchema = z.object({
   /** The replicated volumes that the step may create, and those that it may change. */
   newVolumes: z.array(z.string()),
   snapshotted: z.array(z.string()),
+  /** The snapshots of those volumes. Filled in from the result of the step `from`, if that is set. */
+  snapshots: z.record(z.string(), z.string()).optional(),
+  from: z.string().optional(),
 });
 export type ConvertAction = z.output<typeof convertSchema>;
 
@@ -110,8 +113,9 @@ export async function findPlannedConversions(
  */
 export const convertStep = defineNodeStep({
   schema: convertSchema,
+  fill: fillSnapshots,
   run: async (deps: DatabaseDeps, action, { signal, report }) => {
-    const { databases, newVolumes, snapshotted } = action;
+    const { databases, newVolumes, snapshotted, snapshots = {} } = action;
     const { store, compose, faults } = deps;
     const live = await liveSiteOf(deps, action, signal);
     const site: ConversionSite = {
@@ -131,8 +135,17 @@ export const convertStep = defineNodeStep({
     const volumes = databases.map(({ volume }) => volume);
     await assertVolumesUnused(deps, volumes, signal);
     const warningDetails: Problem[] = [];
-    for (const conversion of await findPlannedConversions(site, compose, action))
-      warningDetails.push(...(await convertDatabase(site, conversion)));
+    try {
+      for (const conversion of await findPlannedConversions(site, compose, action))
+        warningDetails.push(...(await convertDatabase(site, conversion)));
+    } catch (thrown) {
+      // The undo would save the half-converted data, and offer it to the user. It repeats a failed restore.
+      for (const [volume, snapshot] of Object.entries(snapshots).filter(([name]) => volumes.includes(name)))
+        await store
+          .restore(volume, snapshot, { keep: false })
+          .catch((error) => report(asCoveyError(error).message));
+      throw thrown;
+    }
     return { warningDetails };
   },
   warnings: (result) => readWarnings(z.object({ warningDetails: warningDetailsSchema }).parse(result)),
