@@ -1,18 +1,12 @@
 // The data of a new preview that starts on a copy of its original's volumes.
-import { type CommonVolumes, commonVolumes } from '../../app/definition/common-volumes.ts';
+
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { PlanBuilder } from '../plan.ts';
 import { addPreviewConversion } from './conversion.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { addSourceTransfer } from './migrate.ts';
-
-/** Returns the volumes that the deploy copies from another app, and those that it cannot copy. */
-export function copiedVolumesOf({ copyOf, release, record }: DeployInput): CommonVolumes | undefined {
-  // A kept rehearsal gets all the data that a deploy would get, even if a label says it is not migrable.
-  const unlabeled = release.volumes.map((volume) => ({ ...volume, labels: {} }));
-  return copyOf && commonVolumes(copyOf.release, record.trial?.rehearsal ? { volumes: unlabeled } : release);
-}
+import { copiedVolumesOf } from './volume-filling.ts';
 
 /** Adds the steps that create the new app's volumes from snapshots of the original, and unlock it. */
 export function addDataCopy(steps: PlanBuilder, input: DeployInput): void {

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { mountedReleaseOf } from '../../app/changes/mounted-release.ts';
+import { type CommonVolumes, commonVolumes } from '../../app/definition/common-volumes.ts';
 import { deployDirectory } from '../../app/record.ts';
 import { isSystemPath } from '../../app/settings/data/classify.ts';
 import {
@@ -16,7 +17,6 @@ import type { CopyAction } from '../actions/copy-mounts.ts';
 import type { FilledVolume } from '../actions/filled-volumes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
-import { copiedVolumesOf } from './copied-data.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image' | 'inContainer'>;
@@ -34,6 +34,13 @@ type RunningMount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number]
   service: string;
   imageId: string;
 };
+
+/** Returns the volumes that the deploy copies from another app, and those that it cannot copy. */
+export function copiedVolumesOf({ copyOf, release, record }: DeployInput): CommonVolumes | undefined {
+  // A kept rehearsal gets all the data that a deploy would get, even if a label says it is not migrable.
+  const unlabeled = release.volumes.map((volume) => ({ ...volume, labels: {} }));
+  return copyOf && commonVolumes(copyOf.release, record.trial?.rehearsal ? { volumes: unlabeled } : release);
+}
 
 /** Returns the volumes that neither exist on the master nor get their data from a snapshot or a node. */
 export function newDataVolumes(input: DeployInput): NewDataVolume[] {

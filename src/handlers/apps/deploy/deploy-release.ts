@@ -31,12 +31,9 @@ import type {
   DeployDeps,
   FetchedDeploy,
   LockedAppState,
-  ReleaseSpec,
   RequestedDeploy,
+  ResolveSpec,
 } from './stages.ts';
-
-/** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
-export type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
 
 /**
  * Deploys a release, or only shows the plan in a dry run. Deploy, move and rollback differ only in

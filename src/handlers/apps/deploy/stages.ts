@@ -91,6 +91,9 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   recordFields?(record: AppRecord, plan: Plan): Partial<AppRecord>;
 }
 
+/** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
+export type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
+
 /** A request of `Deploy` or `Up`. Its functions are called under the app's lock. */
 export interface RequestedRelease {
   request: OperationRequest;

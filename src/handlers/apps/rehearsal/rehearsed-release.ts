@@ -7,7 +7,7 @@ import type { Kv, KvEntry } from '../../../consul/kv.ts';
 import { updateKey } from '../../../consul/update-key.ts';
 import type { OperationRequest } from '../../../engine/operations/request.ts';
 import { CoveyError, unlessInvalid } from '../../../lib/errors.ts';
-import type { ResolveSpec } from '../deploy/deploy-release.ts';
+import type { ResolveSpec } from '../deploy/stages.ts';
 
 /**
  * Returns the release that has passed the rehearsal with this ID.

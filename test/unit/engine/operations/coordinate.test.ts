@@ -129,6 +129,7 @@ it('a record and its releases are written, or deleted, in one transaction', asyn
     'delete covey/follow/shop',
     'delete covey/failover-tests/shop',
     'delete covey/rehearsals/shop',
+    'delete covey/image-ages/shop',
     'delete covey/releases/shop',
     'set covey/known/shop',
     'set covey/left/shop',
