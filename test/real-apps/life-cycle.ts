@@ -28,7 +28,7 @@ const volumesSchema = z.object({ volumes: z.array(z.object({ lastReplicatedAt: z
 const notesOf = (writes: readonly AcknowledgedWrite[]) => writes.map(({ note }) => note);
 
 /** Returns the time of the oldest replica among the app's volumes. */
-async function replicatedAt(name: string): Promise<number> {
+export async function replicatedAt(name: string): Promise<number> {
   const { volumes } = volumesSchema.parse(
     JSON.parse(await must(GATEWAY, 'covey', 'volumes', name, '--json')),
   );

@@ -4,13 +4,13 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import * as lab from '../../../lab/lab.ts';
 import { namedAppSource, projectOf } from '../../../src/app/identity.ts';
 import { arm, disarm } from '../../e2e/fault-injection.ts';
-import { destroy, eventually, must, NODES, record, runOn } from '../../e2e/support.ts';
+import { destroy, eventually, must, NODES, runOn } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
 import { browser } from '../../real-apps/browser.ts';
 import { GATEWAY, PASSWORD } from '../../real-apps/client.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../../real-apps/deployment.ts';
 import { loadImage } from '../../real-apps/images.ts';
-import { restoreNode } from '../../real-apps/life-cycle.ts';
+import { failoverProblems, replicatedAt, restoreNode } from '../../real-apps/life-cycle.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../../real-apps/miniflux/client.ts';
 
 const NAME = 'upgraded';
@@ -20,7 +20,8 @@ const FACTS = "SELECT current_setting('server_version_num')::int / 10000, count(
 const reader = useDeployment('miniflux', NAME);
 
 const helper = (role: 'old' | 'new') => `covey-database-${role}-${PROJECT}`;
-const master = async () => String((await record(NAME))?.master);
+const master = async (): Promise<string> =>
+  JSON.parse(await must(GATEWAY, 'consul', 'kv', 'get', `app/${NAME}`)).master;
 const attempt = (...args: string[]) => reader.laptop.attempt(NAME, args);
 
 async function sql(query: string): Promise<string> {
@@ -231,6 +232,19 @@ describe('afterwards', () => {
 
   it('fails over to the old version if the master loses power during the conversion', async () => {
     const node = await master();
+    const startedAt = Date.now();
+    await eventually(
+      () => replicatedAt(NAME),
+      (time) => time > startedAt,
+      90_000,
+      1_000,
+    );
+    await eventually(
+      () => failoverProblems(NAME),
+      (problems) => problems.length === 0,
+      60_000,
+      1_000,
+    );
     const point = await arm(node, 'convert:indexes', 'wait');
     const up = attempt('up', '--yes');
     await point.reached();
