@@ -10,7 +10,7 @@ import { markdown } from './markdown.ts';
 import { median } from './statistics.ts';
 
 const { values } = parseArgs({
-  options: { scale: { type: 'string', default: '50' }, rounds: { type: 'string', default: '3' } },
+  options: { scale: { type: 'string', default: '30' }, rounds: { type: 'string', default: '3' } },
 });
 
 const service = {
