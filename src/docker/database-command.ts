@@ -6,6 +6,9 @@ const SERVER_PROGRAM =
 /** The script of an official image, which initializes the data and then runs its arguments. */
 const IMAGE_ENTRYPOINT = /entrypoint(\.sh)?$/;
 
+/** An image runs a script that is not executable with a shell. */
+const SHELL = /(^|\/)(ba)?sh$/;
+
 const LOCAL_ONLY =
   /skip[-_]networking|(listen_addresses=|bind([-_]address|_ip)?[= ])(''|""|localhost|127\.0\.0\.1)?( -|$)/;
 
@@ -29,8 +32,9 @@ export function runsDatabaseServer(
   const last = words.at(-1) ?? '';
   if (words.length <= 2 && START_SCRIPT.test(last))
     return !mountTargets.some((target) => `${last}/`.startsWith(`${target}/`));
-  const hasScript = IMAGE_ENTRYPOINT.test(words[0] ?? '');
-  const [program = ''] = words.slice(hasScript ? 1 : 0);
+  const scriptIndex = SHELL.test(words[0] ?? '') ? 1 : 0;
+  const hasScript = IMAGE_ENTRYPOINT.test(words[scriptIndex] ?? '');
+  const [program = ''] = words.slice(hasScript ? scriptIndex + 1 : 0);
   // The scripts pass arguments that start with an option to their server.
   const isServer = SERVER_PROGRAM.test(basename(program)) || (hasScript && program.startsWith('-'));
   return isServer && !LOCAL_ONLY.test(words.join(' '));

@@ -7,6 +7,8 @@ it.each<[string[] | null, string[] | null, boolean]>([
   [SCRIPT, ['mariadbd'], true],
   [SCRIPT, ['--default-authentication-plugin=mysql_native_password'], true],
   [SCRIPT, ['postgres', '-c', 'listen_addresses=*'], true],
+  [['sh', '/usr/local/bin/entrypoint.sh'], ['mariadbd'], true],
+  [['/bin/bash', '/entrypoint.sh'], ['mysqldump'], false],
   [['/usr/bin/redis-server'], null, true],
   [['/opt/bitnami/scripts/mysql/entrypoint.sh'], ['/opt/bitnami/scripts/mysql/run.sh'], true],
   [SCRIPT, ['sh', '-c', 'pg_dump; sleep 1d'], false],
