@@ -406,7 +406,7 @@ async function timeoutError(
   if (failing) {
     const { container, port, status } = failing;
     const message = status
-      ? `Container ${container} still responds to GET / on port ${port} with status ${status} after ${seconds} s. It had no such error before it was stopped.`
+      ? `Container ${container} still responds to GET / on port ${port} with status ${status} after ${seconds} s. The previous release had no such error.`
       : `Container ${container} did not accept database connections within ${seconds} s.`;
     return new CoveyError('failed', withOutput(message, await logTail(engine, container, { signal })), {
       hint: 'Fix the cause and try again. To skip this check, stop the app first with `covey stop APP`, and start it afterwards.',

@@ -98,7 +98,7 @@ describe('a broken release is not deployed, even with `--yes`', () => {
     [
       'a site that responds with 500',
       () => editFile('notes/views.py', (text) => `${text}\n\ndef notes(request):\n    return 1 / 0\n`),
-      /HTTP 500/,
+      /port 8000 with status 500/,
     ],
     [
       'a site that responds with 404',
