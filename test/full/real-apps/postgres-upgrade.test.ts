@@ -257,6 +257,24 @@ describe('afterwards', () => {
     await expectServing(15);
   });
 
+  it('returns to the old version by `--code-only` if the master is lost before the slave has the converted data', async () => {
+    const node = await master();
+    const startedAt = Date.now();
+    const isReplicated = async () =>
+      (await replicatedAt(NAME)) > startedAt && (await failoverProblems(NAME)).length === 0;
+    await eventually(isReplicated, Boolean, 120_000, 1_000);
+    const point = await arm(node, 'run:send', 'wait');
+    const up = attempt('up', '--yes');
+    await point.reached();
+    onTestFinished(() => restoreNode(node, NAME), 240_000);
+    await lab.kill(node);
+    await up;
+    await eventually(master, (current) => current !== node, 180_000, 1_000);
+    await reader.covey('rollback', NAME, '--code-only', '--yes', '--wait');
+    await eventually(reader.traffic.audit, () => true, 120_000);
+    await expectServing(15);
+  });
+
   it('goes to version 18 with the old mount, and then to the mount that its image recommends', async () => {
     await loadImage('postgres-18');
     await useVersion(18);
