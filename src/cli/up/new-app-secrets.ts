@@ -24,9 +24,9 @@ export async function findNewAppSource(name: string, session: CliSession) {
 
 /** Shortens the suggested `covey secret set`, if the app's name works in the current directory. */
 export async function withPlainAppName(thrown: unknown, name: string, session: CliSession): Promise<unknown> {
-  const { code, message, hint } = asCoveyError(thrown);
+  const { code, message, hint, reason } = asCoveyError(thrown);
   const { repo, branch } = namedAppSource(name);
-  if (!hint?.includes(`secret set ${repo} `)) return thrown;
+  if (reason !== 'missing-secret' || hint === undefined) return thrown;
   // After a failure, the longer command still works.
   if (!(await findNewAppSource(name, session).catch(() => undefined))) return thrown;
   const shortened = hint.replaceAll(repo, name).replaceAll(` --branch ${branch}`, '');

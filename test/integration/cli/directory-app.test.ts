@@ -79,6 +79,7 @@ async function startPeer(...apps: (App & { origins?: object[] })[]) {
       yield {};
       throw new CoveyError('refused', 'External secret key is not set.', {
         hint: `Run \`covey secret set covey://apps/${app} key --branch covey-up\`.`,
+        reason: 'missing-secret',
       });
     },
   });
