@@ -71,8 +71,6 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   importing?: AppRecord['importing'];
   /** For an import: service -> the tag of an image on the master that replaces its build or pull. */
   importedImages?: Readonly<Record<string, string>>;
-  /** The plan does not run. Its release is started on a copy of the data instead. */
-  isRehearsal?: boolean;
   /** For a rehearsal: service -> the name of its image with another tag, which is pulled instead. */
   otherTags?: Readonly<Record<string, string>>;
   /** `images` have passed a rehearsal, so none of them may be pulled or built again. */

@@ -80,7 +80,6 @@ async function startCopy(
     });
   const requested = await resolveDeployRequest(deps, operation, { records, existing }, async (state) => ({
     ...(await resolveSpec(state, operation)),
-    isRehearsal: true,
     ...(Object.keys(rehearsal.images).length > 0 && { otherTags: rehearsal.images }),
   }));
   const node = admitRehearsal(deps, requested, existing);
