@@ -130,6 +130,8 @@ export const releaseSettingsSchema = z.object({
   protectedSites: z.array(z.string()).optional(),
   /** True if the settings have a default domain that the app does not serve yet. */
   isDefaultDomainNew: z.boolean().optional(),
+  /** For a new preview: the app from which it gets its variables. */
+  previewOf: z.string().optional(),
 });
 export type ReleaseSettings = z.output<typeof releaseSettingsSchema>;
 

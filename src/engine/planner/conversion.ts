@@ -88,7 +88,7 @@ export function addMaintenanceEnd(steps: PlanBuilder, input: DeployInput): void 
   steps.add(record.master, 'turn off maintenance mode', { kind: 'maintenance', on: false, operation }, 'end');
 }
 
-/** Replicates the converted data at once, because the new release could not start on the slave's. */
+/** Replicates the converted data at once, because until then a failover returns to the old release. */
 export function addConvertedReplica(steps: PlanBuilder, input: DeployInput): void {
   const { conversions, record, live } = input;
   const { master, slave } = record;
@@ -112,6 +112,6 @@ export function conversionWarnings({ conversions, identity, record, live }: Depl
   });
   const { slave } = record;
   if (slave === null || live.includes(slave)) return warnings;
-  const message = `The slave ${slave} is down. Until it has the converted data, the new release cannot start there.`;
+  const message = `The slave ${slave} is down. Until it has the converted data, a failover returns to the current release and its data.`;
   return [...warnings, createWarning('replica-outdated', { node: slave, message })];
 }

@@ -6,6 +6,7 @@ import { STATE_DIR } from '../../../lab/identity.ts';
 import * as lab from '../../../lab/lab.ts';
 import { root } from '../../../lab/settings.ts';
 import { namedAppSource, projectOf } from '../../../src/app/identity.ts';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { destroy, dropSnapshots, eventually, must, NODES, requestVia, rootCertificate } from '../support.ts';
 
@@ -48,6 +49,19 @@ export async function createLaptop(node = 'node3') {
       const { exitCode, all } = await attempt(project, args);
       if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} exited with status ${exitCode}:\n${all}`);
       return all;
+    },
+    /** Runs the CLI on a terminal, types `input` at its prompt, and returns the screen's text. */
+    async answer(project: string, args: readonly string[], input: string): Promise<string> {
+      const command = [process.execPath, CLI, ...args].map(shellQuote).join(' ');
+      const options = {
+        cwd: join(home, project),
+        env: { ...env, TERM: 'dumb' },
+        extendEnv: false,
+        reject: false,
+      };
+      const terminal = execa('script', ['-qec', command, '/dev/null'], options);
+      terminal.stdout.on('data', (chunk: Buffer) => chunk.includes('[y/N]') && terminal.stdin.write(input));
+      return (await terminal).stdout;
     },
     /** Runs a command line in a shell, as a user who pastes it. Returns its output, or throws if it fails. */
     async paste(line: string, input = ''): Promise<string> {

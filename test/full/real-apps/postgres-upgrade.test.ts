@@ -2,7 +2,7 @@
 // The tests run in order, on one app.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { namedAppSource, projectOf } from '../../../src/app/identity.ts';
+import { identify, namedAppSource, projectOf } from '../../../src/app/identity.ts';
 import { arm, disarm } from '../../e2e/fault-injection.ts';
 import { destroy, eventually, must, NODES, runOn } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
@@ -86,6 +86,20 @@ describe('the upgrade', () => {
     await reader.expectNoFailedRequest('rehearsal', async () => {
       expect(await reader.covey('up', '--rehearse')).toMatch(/The release works on node2.*clients wait/s);
     });
+    expect(await reader.containers()).toEqual(before);
+  });
+
+  it('asks on a terminal, and converts the copy of a kept rehearsal', async () => {
+    const before = await reader.containers();
+    const { repo } = namedAppSource(NAME);
+    onTestFinished(() => destroy(repo, 'covey-rehearsal'), 120_000);
+    const declined = await reader.laptop.answer(NAME, ['up'], 'n\n');
+    expect(declined).toMatch(/data of PostgreSQL 15.*A failure is undone\. Continue\?/s);
+    const kept = await reader.laptop.answer(NAME, ['up', '--keep'], 'n\n');
+    expect(kept).toMatch(/Deploy the tested release of upgraded\?.*Nothing was deployed/s);
+    const query = ['psql', '-At', '-U', 'reader', '-c', FACTS];
+    const copy = identify(repo, 'covey-rehearsal').name;
+    expect(await reader.covey('exec', copy, 'db', '--', ...query)).toBe(`17|${BALLAST_ROWS}`);
     expect(await reader.containers()).toEqual(before);
   });
 
@@ -222,6 +236,8 @@ describe('afterwards', () => {
   it("converts a preview's copy of the data", async () => {
     const { repo } = namedAppSource(NAME);
     onTestFinished(() => destroy(repo, 'preview'), 120_000);
+    const { all } = await attempt('app', 'preview', NAME, '.');
+    expect(all.slice(all.lastIndexOf('covey:'))).toContain(`covey env set ${NAME} COVEY_PREVIEW_NAME=VALUE`);
     const variables = ['DB_PASSWORD=database-sesame-0815', `ADMIN_PASSWORD=${PASSWORD}`];
     await reader.covey('env', 'set', NAME, ...variables.map((each) => `COVEY_PREVIEW_${each}`));
     await reader.covey('app', 'preview', NAME, '.');
@@ -230,55 +246,44 @@ describe('afterwards', () => {
     await expectServing(15);
   });
 
-  it('fails over to the old version if the master loses power during the conversion', async () => {
-    const node = await master();
-    const startedAt = Date.now();
-    await eventually(
-      () => replicatedAt(NAME),
-      (time) => time > startedAt,
-      90_000,
-      1_000,
-    );
-    await eventually(
-      () => failoverProblems(NAME),
-      (problems) => problems.length === 0,
-      60_000,
-      1_000,
-    );
-    const point = await arm(node, 'convert:indexes', 'wait');
-    const up = attempt('up', '--yes');
-    await point.reached();
-    onTestFinished(() => restoreNode(node, NAME), 240_000);
-    await lab.kill(node);
-    await up;
-    await eventually(master, (current) => current !== node, 180_000, 1_000);
-    // A failover loses the writes since the last replication.
-    await eventually(reader.traffic.audit, () => true, 120_000);
-    await expectServing(15);
-  });
-
-  it('returns to the old version by `--code-only` if the master is lost before the slave has the converted data', async () => {
+  /** Cuts the master's power while a command waits at a point of its peer. */
+  async function loseMasterAt(pointName: string, ...args: string[]): Promise<void> {
     const node = await master();
     const startedAt = Date.now();
     const isReplicated = async () =>
       (await replicatedAt(NAME)) > startedAt && (await failoverProblems(NAME)).length === 0;
-    await eventually(isReplicated, Boolean, 120_000, 1_000);
-    const point = await arm(node, 'run:send', 'wait');
-    const up = attempt('up', '--yes');
+    await eventually(isReplicated, Boolean, 150_000, 1_000);
+    const point = await arm(node, pointName, 'wait');
+    const command = attempt(...args, '--yes');
     await point.reached();
     onTestFinished(() => restoreNode(node, NAME), 240_000);
     await lab.kill(node);
-    await up;
+    await command;
     await eventually(master, (current) => current !== node, 180_000, 1_000);
-    await reader.covey('rollback', NAME, '--code-only', '--yes', '--wait');
+    // A failover loses the writes since the last replication.
     await eventually(reader.traffic.audit, () => true, 120_000);
+  }
+
+  it('fails over to the old version if the master loses power during the conversion', async () => {
+    await loseMasterAt('convert:indexes', 'up');
     await expectServing(15);
+  });
+
+  it('fails over to the old version if the master is lost before the slave has the converted data', async () => {
+    await loseMasterAt('run:send', 'up');
+    await expectServing(15);
+  });
+
+  it('fails over to the new version if the master is lost before the slave has the data of a rollback', async () => {
+    await reader.covey('up', '--yes');
+    await loseMasterAt('run:send', 'rollback', NAME);
+    await expectServing(17);
   });
 
   it('goes to version 18 with the old mount, and then to the mount that its image recommends', async () => {
     await loadImage('postgres-18');
     await useVersion(18);
-    await reader.covey('up', '--yes');
+    await reader.laptop.answer(NAME, ['up'], 'y\n');
     await expectServing(18);
     await edit(/\/var\/lib\/postgresql\/data/, '/var/lib/postgresql');
     await reader.covey('up', '--yes');

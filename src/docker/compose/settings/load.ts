@@ -34,6 +34,7 @@ import { collectMountFacts, missingFileProblems } from './source-facts.ts';
 import {
   findExampleEnvFile,
   type LoadFindings,
+  missingVariableAdvice,
   standInValues,
   variableFindings,
 } from './variable-findings.ts';
@@ -110,7 +111,13 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
     );
     const model = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
     const findings = [
-      variableFindings(model, { exampleFile, uses: scan.uses, references: scan.references, variables }),
+      variableFindings(model, {
+        exampleFile,
+        release,
+        uses: scan.uses,
+        references: scan.references,
+        variables,
+      }),
       envFileFindings(model, source, { scan, envFiles, absent }),
       {
         problems: fileProblems,
@@ -164,7 +171,7 @@ async function loadThroughView(
     const pwd = posix.resolve(view.root, release.settings.path);
     const config = () => runComposeConfig(call, { flags, home: view.home, pwd }, { redact });
     const printed = await loadComposeModel({ dir: root, file: scan.composeFiles.join(', '), config }).catch(
-      (thrown) => Promise.reject(withMissingNames(thrown, [...standIns.keys()])),
+      (thrown) => Promise.reject(withMissingNames(thrown, [...standIns.keys()], release)),
     );
     const viewedSource = { root, view, storedFiles };
     const revealed = mapModelStrings(printed, tokens.reveal);
@@ -204,13 +211,13 @@ function createValueTokens() {
 }
 
 /** A stand-in may be the reason why compose rejects the project. */
-function withMissingNames(thrown: unknown, names: readonly string[]): unknown {
+function withMissingNames(thrown: unknown, names: readonly string[], release: ReleaseSettings): unknown {
   const { code, message } = asCoveyError(thrown);
   if (code !== 'invalid' || names.length === 0) return thrown;
   const missing = `These variables have no value and no default: ${names.toSorted().join(', ')}.`;
   return new CoveyError('invalid', joinSentences([missing, message]), {
     cause: thrown,
-    hint: 'Set them in .env, or add `--env NAME=VALUE` or `--generate NAME` to `covey up`.',
+    hint: missingVariableAdvice(names, release),
   });
 }
 

@@ -1,7 +1,8 @@
 import { posix } from 'node:path';
 import type { ProjectModel } from '../../../app/settings/model.ts';
+import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import type { SummaryDifference } from '../../../app/settings/summary.ts';
-import type { AppVariable } from '../../../app/settings/variables.ts';
+import { type AppVariable, PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import { pathExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
@@ -65,11 +66,21 @@ export async function findExampleEnvFile(root: string, projectPath: string): Pro
   return undefined;
 }
 
-/** Returns one problem for each variable. Only the last one has the advice. */
-function missingVariableProblems(names: readonly string[], exampleFile: string | undefined): string[] {
+/** Returns how to give missing variables a value. */
+export function missingVariableAdvice(names: readonly string[], { previewOf }: ReleaseSettings): string {
   const [subject, name] = names.length === 1 ? ['it', names[0]] : ['each of these variables', 'NAME'];
+  return previewOf === undefined
+    ? `Set ${subject} in .env, or add \`--env ${name}=VALUE\` or \`--generate ${name}\` to \`covey up\`.`
+    : `Set ${subject} for new previews with \`covey env set ${previewOf} ${PREVIEW_VARIABLE_PREFIX}${name}=VALUE\`.`;
+}
+
+/** Returns one problem for each variable. Only the last one has the advice. */
+function missingVariableProblems(
+  names: readonly string[],
+  { exampleFile, release }: { exampleFile: string | undefined; release: ReleaseSettings },
+): string[] {
   const advice = [
-    `Set ${subject} in .env, or add \`--env ${name}=VALUE\` or \`--generate ${name}\` to \`covey up\`.`,
+    missingVariableAdvice(names, release),
     ...(exampleFile === undefined ? [] : [`The project has a template for .env: ${exampleFile}.`]),
   ];
   return names.map((each, index) =>
@@ -90,12 +101,13 @@ export function variableFindings(
   model: ProjectModel,
   input: {
     exampleFile: string | undefined;
+    release: ReleaseSettings;
     uses: readonly LocatedVariableUse[];
     references: ProjectScan['references'];
     variables: readonly AppVariable[];
   },
 ): LoadFindings {
-  const { exampleFile, variables } = input;
+  const { variables } = input;
   const uses = input.uses.filter((use) => takesEffect(model, use));
   const namesOf = (all: readonly { name: string }[]) => [...new Set(all.map(({ name }) => name))].sort();
   const missing = [...uses.filter(({ isMissing }) => isMissing), ...unfilledSources(model)];
@@ -114,7 +126,7 @@ export function variableFindings(
     usedVariables: namesOf([...references, ...valueless]).filter((name) => !builtIn.includes(name)),
     missingVariables: namesOf(missing),
     problems: [
-      ...missingVariableProblems(namesOf(missing), exampleFile),
+      ...missingVariableProblems(namesOf(missing), input),
       ...namesOf(inCommands).map(
         (name) =>
           `A command under x-covey uses the variable ${name}, whose value would be stored unencrypted in the app's record. ` +

@@ -25,6 +25,7 @@ import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { gatherFromCluster, type PlannedRelease, planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { withPrefixedNewHosts } from './preview.ts';
+import { withReleaseOfReplicas } from './replica-release.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
 import type {
   AdmittedDeploy,
@@ -153,7 +154,8 @@ export async function resolveDeployRequest(
   const { app, requestId, dryRun, tenant } = operation;
   const members = await deps.members();
   const state = { records, existing, live: liveMemberNames(members) };
-  const spec = withKeptRelease(await resolveSpec(state), existing);
+  const requested = withKeptRelease(await resolveSpec(state), existing);
+  const spec = await withReleaseOfReplicas(deps, operation, requested, existing);
   const { project, repoUrl, branch } = spec.identity;
   // Two names such as `my-shop` and `myshop` have one project. A restore has not checked that yet.
   if (!existing && records.readable.some(({ name }) => projectOf(name) === project))
@@ -202,7 +204,11 @@ export async function resolveDeployRequest(
       hosts: preview?.hosts,
       ...(preview?.offline && { offline: true }),
       ...(releaseSettings && {
-        settings: { ...releaseSettings, ...(spec.acceptDefaults && { acceptDefaults: true }) },
+        settings: {
+          ...releaseSettings,
+          ...(spec.acceptDefaults && { acceptDefaults: true }),
+          ...(preview && !existing && { previewOf: preview.of }),
+        },
       }),
     },
     viewer,

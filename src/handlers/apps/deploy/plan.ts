@@ -1,5 +1,6 @@
 import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.ts';
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
+import { conversionsField } from '../../../app/databases/conversions.ts';
 import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
 import { expectedHold } from '../../../app/history.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
@@ -161,10 +162,15 @@ function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployP
   const { operation, old, records, live, claimContext, viewer, owner, hasRun, releases } = deploy;
   const { record } = input;
   const { takes, driver } = deploy.release;
+  const converted = input.conversions?.list.map(({ target }) => target.source) ?? [];
   const stepOnMaster = (kind: ActionKind) =>
     plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';
   return {
-    record: { ...record, ...deploy.spec.recordFields?.(record, plan) },
+    record: {
+      ...record,
+      ...conversionsField(record, { volumes: converted, target: input.target?.record }),
+      ...deploy.spec.recordFields?.(record, plan),
+    },
     release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
     unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
     ...(owner &&
