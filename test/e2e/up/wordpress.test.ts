@@ -16,6 +16,16 @@ it('serves after the first `up`, and replicates the volume that only the image d
   expect(output).toContain('wordpress:/var/www/html is stored in a volume that is replicated to node2.');
 });
 
+it('rehearses a release on the slave without a failed request', async () => {
+  const before = await press.containers();
+  const revert = await press.editService('wordpress', { environment: { REHEARSED: '1' } });
+  await press.expectNoFailedRequest('rehearsal', async () => {
+    expect(await press.covey('up', '--rehearse')).toContain('The release works on node2');
+  });
+  await revert();
+  expect(await press.containers()).toEqual(before);
+});
+
 testLifeCycle(press, {
   service: 'wordpress',
   breakage: { command: 'apache2 -D FOREGROUND -c "ServerTokkens Prod"' },

@@ -227,6 +227,21 @@ it('fails if the copy has fewer rows than the original', async () => {
   expect(await readFile(join(host.pathOf('data'), 'PG_VERSION'), 'utf8')).toBe('15\n');
 });
 
+it("converts between images with Alpine's shell and tools", async () => {
+  const lines = `RUN apt-get update && apt-get install -y --no-install-recommends busybox musl \
+    && mkdir /alpine && busybox --install -s /alpine && ln -s /lib/ld-musl-*.so.1 /alpine/ldd \
+    && rm /alpine/setpriv && usermod --uid 70 postgres && chown postgres /var/run/postgresql
+    ENV PATH=/alpine:$PATH`;
+  const old = postgres(15, { image: await derive(images[15], 'busybox-15', lines) });
+  const next = postgres(17, { image: await derive(images[17], 'busybox-17', lines) });
+  await createData(old, "ALTER SYSTEM SET old_snapshot_threshold = '1h';");
+  const [conversion] = await host.find(old, next);
+  expect(conversion?.before).toMatchObject({ libc: 'musl', data: { version: '15' } });
+  expect(conversion?.before.data.bytes).toBeGreaterThan(1_000_000);
+  await host.convert(old, next);
+  await expectNotes(next);
+});
+
 it('rebuilds the text indexes if the C library changes, and reports duplicates', async () => {
   // Each Debian release has another major version, so this image only claims to have another library.
   const image = await derive(
