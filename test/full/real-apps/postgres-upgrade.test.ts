@@ -248,6 +248,8 @@ describe('afterwards', () => {
 
   /** Cuts the master's power while a command waits at a point of its peer. */
   async function loseMasterAt(pointName: string, ...args: string[]): Promise<void> {
+    // The laptop and the test are connected to the gateway.
+    if ((await master()) === GATEWAY) await reader.covey('move', NAME, '--to', 'node1', '--yes');
     const node = await master();
     const startedAt = Date.now();
     const isReplicated = async () =>

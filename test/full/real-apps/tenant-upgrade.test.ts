@@ -30,7 +30,7 @@ beforeAll(async () => {
   await startRegistry('node1');
   for (const image of IMAGES) await push('node1', image, `${REGISTRY}/${image}`);
   await coveyOn('node1', 'user', 'remove', TENANT);
-  const limits = ['--domain', '*.hoster.lab', '--apps', '1', '--memory', '2G'];
+  const limits = ['--repo', 'covey:*', '--domain', '*.hoster.lab', '--apps', '1', '--memory', '2G'];
   await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
   token = (await must('node1', 'covey', 'user', 'token', 'add', TENANT)).trim();
   await reader.editService('miniflux', { image: `${REGISTRY}/${IMAGES[0]}` });
