@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { conversionsField, findReleaseForReplicas } from '../../../src/app/databases/conversions.ts';
+import { conversionsField } from '../../../src/app/databases/conversions.ts';
+import { findReleaseForReplicas } from '../../../src/handlers/apps/deploy/replica-release.ts';
 
 const VOLUME = 'shop_db';
 const hour = (value: number) => Date.UTC(2026, 0, 1, value);
