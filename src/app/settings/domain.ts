@@ -36,6 +36,16 @@ export function parseDomain(text: string): DomainSetting {
   };
 }
 
+/** The variable with which a compose file or its `.env` can refer to the app's domain. */
+export const DOMAIN_VARIABLE = 'COVEY_DOMAIN';
+
+/** Returns that variable, unless no domain is a whole host. A requested one precedes the default domain. */
+export function domainVariableOf(domains: readonly DomainSetting[] = []): Map<string, string> {
+  const hosts = domains.filter(({ host, path }) => path === '' && !host.startsWith('*'));
+  const main = hosts.find(({ optional }) => !optional) ?? hosts[0];
+  return new Map(main ? [[DOMAIN_VARIABLE, main.host]] : []);
+}
+
 /** Returns `HOST[/PATH]`, which identifies a domain within an app. */
 export const domainAddress = ({ host, path }: Pick<DomainSetting, 'host' | 'path'>): string =>
   `${host}${path}`;

@@ -1,5 +1,6 @@
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { join, relative } from 'node:path';
+import { domainVariableOf } from '../../app/settings/domain.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
 import { formatSize } from '../../lib/bytes.ts';
@@ -12,7 +13,8 @@ import { type ProjectScan, scanProject } from './settings/scan.ts';
 
 /** Reads env files on the user's machine. `env` is the environment in which docker is found. */
 
-type ProjectSelection = Pick<AppSettings, 'path' | 'files' | 'profiles'>;
+type ProjectSelection = Pick<AppSettings, 'path' | 'files' | 'profiles'> &
+  Partial<Pick<AppSettings, 'domains'>>;
 type Values = ReadonlyMap<string, string>;
 
 /**
@@ -90,13 +92,14 @@ async function scanLocally(
   call: DockerCall,
 ): Promise<{ scan: ProjectScan; parsed: Map<string, Values> }> {
   const parsed = new Map<string, Values>();
+  const overrides = domainVariableOf(settings.domains);
   const valuesOf = async (file: string): Promise<Values> => {
-    const [projectValues = new Map()] = parsed.values();
+    const [projectValues = overrides] = parsed.values();
     const text = (await readEnvText(root, file)) ?? '';
     const values = parsed.get(file) ?? (await parseEnvText({ file, text }, projectValues, call));
     parsed.set(file, values);
     return values;
   };
-  const scan = await scanProject({ root, settings, isTenant: false, overrides: new Map(), valuesOf, call });
+  const scan = await scanProject({ root, settings, isTenant: false, overrides, valuesOf, call });
   return { scan, parsed };
 }

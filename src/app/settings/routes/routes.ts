@@ -65,7 +65,12 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
     declared.domains.length > 0 || written.hasSite,
     (site) => (context.isDefaultDomainNew ? withheldDefaultDomain(labels, site) : undefined),
   );
-  const domains = [...served.domains, ...declared.domains];
+  // `--domain HOST` without an upstream must not replace the one that the compose file names for it.
+  const yieldsToDeclared = (domain: DomainSetting) =>
+    domain.service === undefined &&
+    domain.port === undefined &&
+    declared.domains.some((each) => domainAddress(each) === domainAddress(domain));
+  const domains = [...served.domains.filter((domain) => !yieldsToDeclared(domain)), ...declared.domains];
   const suggested = suggestDomains(labels, {
     hosts: domains.map(({ host }) => host),
     written: written.hosts,

@@ -1,5 +1,5 @@
+import { interpolateText } from '../../../app/definition/interpolation.ts';
 import { type YamlNode, yamlPairsOf } from '../../../app/tenant/yaml-nodes.ts';
-import { interpolateText } from '../../../docker/compose/settings/interpolation.ts';
 import type { HostContainer } from '../discover/containers.ts';
 
 /** A value of a compose file, and the texts that it may have become in a container. */

@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import { renameVariables } from '../../../app/definition/interpolation.ts';
 import { escapeText, mapModelStrings } from '../../../app/definition/model-text.ts';
 import { applySettings } from '../../../app/settings/apply.ts';
+import { DOMAIN_VARIABLE, domainVariableOf } from '../../../app/settings/domain.ts';
 import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import { appSummarySchema, SUMMARY_KEY } from '../../../app/settings/summary.ts';
@@ -24,7 +26,6 @@ import {
 } from './config-command.ts';
 import { type ComposedEnvFile, composeEnvFile, formatEnvFile, isPlainValue } from './env-texts.ts';
 import { fillSources } from './fill-sources.ts';
-import { renameVariables } from './interpolation.ts';
 import { parseEnvText, readEnvText } from './parse-env.ts';
 import { createValueRedactor } from './redact.ts';
 import { type ProjectScan, scanProject } from './scan.ts';
@@ -67,7 +68,7 @@ export interface OpenedProject {
 export async function openProject(source: SettingsSource): Promise<OpenedProject> {
   const { root, release, variables, isLocal, call } = source;
   const { settings } = release;
-  const overrides = variablesOfFile(variables, '');
+  const overrides = new Map([...domainVariableOf(settings.domains), ...variablesOfFile(variables, '')]);
   const storedFiles = [...new Set(variables.flatMap(({ file }) => file || []))];
   const committedText = async (file: string) =>
     isLocal && storedFiles.includes(file) ? '' : await readEnvText(root, file);
@@ -105,6 +106,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
         scan.composeFiles,
         profiles,
         variables,
+        scan.values.get(DOMAIN_VARIABLE),
         await envFileStamp(root),
       ],
       () => loadThroughView(source, { scan, envFiles, storedFiles }, profiles),

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { interpolateText, referencedNames, type VariableUse } from '../../../app/definition/interpolation.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import { parseYamlNodes, type YamlNode, yamlPairsOf } from '../../../app/tenant/yaml-nodes.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
@@ -7,7 +8,6 @@ import { loadComposeModel } from '../load-model.ts';
 import { ENV_FILE } from '../release-files.ts';
 import { readComposeText } from './compose-text.ts';
 import { type DockerCall, runComposeConfig } from './config-command.ts';
-import { interpolateText, referencedNames, type VariableUse } from './interpolation.ts';
 import { selectComposeFiles } from './project-files.ts';
 
 /** In this module, the path of a file is relative to the root of the source. */

@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { NODE_VARIABLES } from '../../../app/definition/interpolation.ts';
 import { unescapeText } from '../../../app/definition/model-text.ts';
 import { differenceFor } from '../../../app/settings/differences.ts';
 import type { ProjectModel } from '../../../app/settings/model.ts';
@@ -12,7 +13,7 @@ import type { AppVariable } from '../../../app/settings/variables.ts';
 import { ignoreMissing } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import type { LocatedVariableUse, ProjectScan } from './scan.ts';
-import { NODE_VARIABLES, takesEffect } from './variable-findings.ts';
+import { takesEffect } from './variable-findings.ts';
 
 interface ScannedSource {
   root: string;

@@ -1,4 +1,6 @@
 import { posix } from 'node:path';
+import { NODE_VARIABLES } from '../../../app/definition/interpolation.ts';
+import { DOMAIN_VARIABLE } from '../../../app/settings/domain.ts';
 import type { ProjectModel } from '../../../app/settings/model.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import type { SummaryDifference } from '../../../app/settings/summary.ts';
@@ -66,12 +68,14 @@ export async function findExampleEnvFile(root: string, projectPath: string): Pro
   return undefined;
 }
 
+const MISSING_DOMAIN = `The project uses ${DOMAIN_VARIABLE}, but the app has no domain. Add \`--domain HOST\`.`;
+
 /** Returns how to give missing variables a value. */
-export function missingVariableAdvice(names: readonly string[], { previewOf }: ReleaseSettings): string {
+export function missingVariableAdvice(names: readonly string[], { previewOf: app }: ReleaseSettings): string {
   const [subject, name] = names.length === 1 ? ['it', names[0]] : ['each of these variables', 'NAME'];
-  return previewOf === undefined
+  return app === undefined
     ? `Set ${subject} in .env, or add \`--env ${name}=VALUE\` or \`--generate ${name}\` to \`covey up\`.`
-    : `Set ${subject} for new previews with \`covey env set ${previewOf} ${PREVIEW_VARIABLE_PREFIX}${name}=VALUE\`.`;
+    : `Set ${subject} for new previews with \`covey env set ${app} ${PREVIEW_VARIABLE_PREFIX}${name}=VALUE\`.`;
 }
 
 /** Returns one problem for each variable. Only the last one has the advice. */
@@ -89,9 +93,6 @@ function missingVariableProblems(
     ),
   );
 }
-
-/** The variables that have the node's value, unless the app sets them. */
-export const NODE_VARIABLES: readonly string[] = ['PWD', 'HOME', 'PATH', 'LANG'];
 
 /** The variables of a service that the app's record contains. */
 const RECORDED_VARIABLES = ['CADDYFILE', 'HAPROXY', 'CONSUL_CHECK_URLS'];
@@ -121,12 +122,16 @@ export function variableFindings(
     Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [{ name }] : [])),
   );
   const references = input.references.filter((each) => takesEffect(model, each));
-  const builtIn = [...NODE_VARIABLES, 'COMPOSE_PROJECT_NAME'];
+  const builtIn = [...NODE_VARIABLES, 'COMPOSE_PROJECT_NAME', DOMAIN_VARIABLE];
   return {
     usedVariables: namesOf([...references, ...valueless]).filter((name) => !builtIn.includes(name)),
     missingVariables: namesOf(missing),
     problems: [
-      ...missingVariableProblems(namesOf(missing), input),
+      ...missingVariableProblems(
+        namesOf(missing).filter((name) => name !== DOMAIN_VARIABLE),
+        input,
+      ),
+      ...(namesOf(missing).includes(DOMAIN_VARIABLE) ? [MISSING_DOMAIN] : []),
       ...namesOf(inCommands).map(
         (name) =>
           `A command under x-covey uses the variable ${name}, whose value would be stored unencrypted in the app's record. ` +

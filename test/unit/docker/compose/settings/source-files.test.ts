@@ -31,7 +31,9 @@ it.each([
 it('names each missing variable, and gives the advice and the example file once', async () => {
   const exampleFile = await findExampleEnvFile(await createSource({ 'docker/example.env': '' }), 'docker');
   const model = { services: {}, secrets: { a: { environment: 'A' }, b: { environment: 'B' } } };
-  expect(variableFindings(model, { exampleFile, uses: [], references: [], variables: [] }).problems).toEqual([
+  expect(
+    variableFindings(model, { exampleFile, release: {}, uses: [], references: [], variables: [] }).problems,
+  ).toEqual([
     'The variable A has no value and no default.',
     expect.stringMatching(/^The variable B has no .*--env NAME=VALUE.*docker\/example\.env\.$/),
   ]);

@@ -1,8 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  interpolateText,
-  renameVariables,
-} from '../../../../../src/docker/compose/settings/interpolation.ts';
+import { interpolateText, renameVariables } from '../../../src/app/definition/interpolation.ts';
 
 const values = new Map([
   ['A', 'a'],
