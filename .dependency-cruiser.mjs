@@ -99,13 +99,17 @@ const pure = biome.overrides
   );
 
 /** The packages that pure modules may import. biome.json limits node:net to `isIP`. */
-const purePackages = ['^node_modules/(zod|js-yaml|bcryptjs|diff|croner)/', '^(crypto|net|path|url|util)$'];
+const purePackages = [
+  '^node_modules/(zod|js-yaml|bcryptjs|diff|croner|smol-toml)/',
+  '^(crypto|net|path|url|util)$',
+];
 
 /** The pure modules that `web` may import. */
 const browserSafe = [
   'app/settings/name',
   'config/cluster-keys',
   'lib/bytes',
+  'lib/catalog',
   'lib/durations',
   'lib/errors',
   'lib/failover-texts',

@@ -21,6 +21,7 @@ export const ERROR_REASONS = [
   'unprotected-writes',
   'data-risk',
   'database-conversion',
+  'template-ambiguous',
   'copy-incomplete',
   'rehearsal-failed',
 ] as const;

@@ -17,6 +17,11 @@ export const MAX_BROWSER_UPLOAD_BYTES = 2 * 1024 ** 3;
 /** The compose loader uses this prefix for variables of its own. */
 export const INTERNAL_VARIABLE_PREFIX = 'COVEY_INTERNAL_';
 
+/** Whether a variable is an app's own secret. A random value does not suit the credentials of another service. */
+export const isOwnSecretName = (name: string): boolean =>
+  /(^|_)(PASSWORD|PASS|SECRET|SECRET_KEY(_BASE)?|SALT)$/i.test(name) &&
+  !/ADMIN|API|AWS|CLIENT|LDAP|MAIL|S3|SMTP|STRIPE/i.test(name);
+
 /** Allows the characters that compose accepts in the names of an env file. */
 export const isVariableName = (name: string): boolean =>
   /^[\p{L}\p{N}_.[\]-]{1,128}$/u.test(name) && !name.startsWith(INTERNAL_VARIABLE_PREFIX);
@@ -26,3 +31,6 @@ export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 /** A user name must be valid both in a certificate and in the name of a Docker network. */
 export const USER_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+
+/** The name of a template in its catalog. */
+export const TEMPLATE_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
