@@ -93,10 +93,11 @@ export const filterVolumesForTenant = (
 });
 
 export const filterOutdatedForTenant = (
-  { images, details }: OutdatedReply,
+  { images, templates, details }: OutdatedReply,
   view: TenantView,
 ): OutdatedReply => ({
   images: ownItems(images, view),
+  templates: ownItems(templates, view),
   ...ownProblems(details, view),
 });
 

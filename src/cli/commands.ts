@@ -59,6 +59,7 @@ const groups: Readonly<Record<string, Entries>> = {
         push: async () => (await import('./apps/push.ts')).pushCommand(),
       },
     },
+    catalog: async () => (await import('./catalog/catalog.ts')).catalogCommand(),
     domain: {
       load: async () => (await import('./up/domain.ts')).domainCommand(),
       subcommands: {

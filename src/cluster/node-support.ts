@@ -1,7 +1,7 @@
 import { appModelOf } from '../app/model.ts';
 import type { Member } from '../consul/members.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { APP_SETTINGS_CAPABILITY, type Fact } from '../observed/facts.ts';
+import { APP_SETTINGS_CAPABILITY, type Fact, TEMPLATES_CAPABILITY } from '../observed/facts.ts';
 import { publishedFactsOf } from '../observed/node-facts.ts';
 import { isWildcardHost } from '../render/wildcards.ts';
 import type { NodeGossip } from './node-gossip.ts';
@@ -100,4 +100,16 @@ export function assertSupportedByAllNodes(
 export function assertSettingsSupported(nodes: readonly ReportedPeer[], records: AppRecords): void {
   const meanwhile = 'Until then, use `covey app deploy REPO BRANCH` or `covey app push`.';
   assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
+}
+
+/**
+ * Checks that every node can start an app from a template. An older one would not know the app's domain.
+ * @throws CoveyError `refused`, naming the nodes
+ */
+export function assertTemplatesSupported(nodes: readonly ReportedPeer[]): void {
+  const older = nodesWithout(TEMPLATES_CAPABILITY, nodes);
+  if (older.length > 0)
+    throw new CoveyError('refused', `A template needs a newer version of covey on ${older.join(', ')}.`, {
+      hint: 'Finish the upgrade of the cluster.',
+    });
 }

@@ -1,16 +1,24 @@
 import { CoveyError } from '../lib/errors.ts';
 
+/** The catalogs that a cluster has unless it turns them off, by their settings. */
+export const DEFAULT_CATALOGS: Readonly<Record<string, string>> = {
+  'catalog.coolify': 'https://github.com/coollabsio/coolify',
+  'catalog.dokploy': 'https://github.com/Dokploy/templates',
+};
+
 /** The settings that `covey cluster config` stores for the whole cluster, without those that have a name. */
 export const CLUSTER_SETTING_KEYS: readonly string[] = [
   ...['email', 'ca', 'caRoot', 'nameServers'].map((name) => `acme.${name}`),
   'baseDomain',
+  ...Object.keys(DEFAULT_CATALOGS),
   ...['edge.trusted', 'edge.proxyProtocol', 'git.key', 'git.knownHosts'],
   ...['issuer', 'client', 'secret', 'sites', 'scopes', 'user', 'domain'].map((name) => `login.${name}`),
   ...['allowUnverifiedEmail', 'groups', 'roles', 'session', 'ca'].map((name) => `login.${name}`),
 ];
 
-/** Matches `webhooks.NAME` and `registry.HOST[:PORT]`. */
-const NAMED_KEY = /^(webhooks\.[a-z\d][a-z\d-]{0,39}|registry\.[a-z\d][a-z\d.-]{0,252}(:[1-9]\d{0,4})?)$/;
+/** Matches `catalog.NAME`, `webhooks.NAME` and `registry.HOST[:PORT]`. */
+const NAMED_KEY =
+  /^((catalog|webhooks)\.[a-z\d][a-z\d-]{0,39}|registry\.[a-z\d][a-z\d.-]{0,252}(:[1-9]\d{0,4})?)$/;
 
 /** Splits a key at its first dot. */
 export function splitSettingKey(key: string): { group: string; name: string } {
@@ -38,6 +46,6 @@ export function parseSettingKey(key: string): string {
   // Any other text may be a secret that was typed in the wrong place.
   const subject = /^[a-z]{1,12}\.[A-Za-z.]{1,30}$/.test(key) ? `\`${key}\`` : 'The key';
   throw new CoveyError('invalid', `${subject} is not a cluster setting.`, {
-    hint: `Use ${CLUSTER_SETTING_KEYS.join(', ')}, registry.HOST or webhooks.NAME. NAME has up to 40 lower-case letters, digits and "-". Other settings belong in /etc/covey/covey.yml.`,
+    hint: `Use ${CLUSTER_SETTING_KEYS.join(', ')}, catalog.NAME, registry.HOST or webhooks.NAME. NAME has up to 40 lower-case letters, digits and "-". Other settings belong in /etc/covey/covey.yml.`,
   });
 }

@@ -43,6 +43,9 @@ export const REHEARSAL_CAPABILITY = 'rehearsal';
 /** The peer runs a preview with `offline` without an outbound network. */
 export const OFFLINE_PREVIEW_CAPABILITY = 'offline-previews';
 
+/** The node sets `COVEY_DOMAIN`, which the apps from templates use. */
+export const TEMPLATES_CAPABILITY = 'templates';
+
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),

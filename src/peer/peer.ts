@@ -2,6 +2,7 @@ import type { NodeConfig } from '../config/load.ts';
 import { accessFeature } from '../handlers/access/feature.ts';
 import { appsFeature } from '../handlers/apps/feature.ts';
 import { backupsFeature } from '../handlers/backups/feature.ts';
+import { catalogFeature } from '../handlers/catalog/feature.ts';
 import { certificatesFeature } from '../handlers/certificates/feature.ts';
 import { configFeature } from '../handlers/config/feature.ts';
 import { containersFeature } from '../handlers/containers/feature.ts';
@@ -50,7 +51,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const releases = releasesFeature(core, secrets, tenants, volumes);
   const follow = followFeature(core, access, secrets, releases, volumes);
   const disks = await disksFeature(core);
-  const images = imagesFeature(core, access, tenants, volumes, releases, disks);
+  const catalog = catalogFeature(core);
+  const images = imagesFeature(core, access, tenants, volumes, releases, disks, catalog.findChangedTemplates);
   const reconciler = createReconciler(core, releases, images);
   const containers = containersFeature(core, secrets, releases, images);
   const apps = appsFeature(
@@ -81,6 +83,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     volumes,
     disks,
     images,
+    catalog,
     backups,
     plansFeature(apps, up, volumes, backups),
     filesFeature(core, operations, releases, tenants, volumes, backups),

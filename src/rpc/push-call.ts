@@ -47,3 +47,11 @@ export async function callPush(
     hint: 'Run the command again. It sends only what the cluster is missing.',
   });
 }
+
+/** Replaces an app's upload with a commit. `packFor` streams the objects that are not in `stored`. */
+export const uploadObjects = (
+  session: Parameters<typeof callPush>[0],
+  { repo, branch, commit }: { repo: string; branch: string; commit: string },
+  packFor: (stored: ReadonlySet<string>) => AsyncIterable<Uint8Array>,
+): Promise<PushResult> =>
+  callPush(session, { repo, branch, commit, force: true }, (_there, stored) => packFor(stored));

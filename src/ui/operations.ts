@@ -20,6 +20,8 @@ export interface UiOperation {
   app: string;
   /** Set if the operation is a rehearsal, with the images that it replaces, by service. */
   rehearsal?: { images: Record<string, string> };
+  /** Set if the operation deploys or rehearses a template, as `CATALOG/NAME`. */
+  template?: string;
   /** The start time, in Unix milliseconds. */
   begun: number;
   ended?: number;
@@ -41,6 +43,10 @@ type UiProgress = Progress & { load?: DrillLoadSeries };
 const rehearsalRequestSchema = z.object({
   rehearsal: z.object({ images: z.record(z.string(), z.string()) }),
 });
+
+const templateRequestSchema = z
+  .object({ source: z.object({ catalog: z.string() }) })
+  .transform(({ source }) => ({ template: source.catalog }));
 
 /** Only the end of the output is retained, because it explains why a build failed. */
 const MAX_OUTPUT_LINES = 200;
@@ -93,7 +99,18 @@ export function createUiOperations(
       const others = all.get().filter((each) => !finished.slice(0, -MAX_FINISHED_OPERATIONS).includes(each));
       const app = 'app' in request && typeof request.app === 'string' ? request.app : '';
       const rehearsal = rehearsalRequestSchema.safeParse(request).data;
-      const fresh = { id, method, app, ...rehearsal, begun: Date.now(), steps: {}, output: [], warnings: [] };
+      const template = templateRequestSchema.safeParse(request).data;
+      const fresh = {
+        id,
+        method,
+        app,
+        ...rehearsal,
+        ...template,
+        begun: Date.now(),
+        steps: {},
+        output: [],
+        warnings: [],
+      };
       all.set([...others, fresh]);
       const controller = new AbortController();
       // A call may fail immediately, but `finally` still runs only after the entry is added.

@@ -2,19 +2,17 @@ import type { PlanReply__Output as PlanReply } from '../generated/covey/v1/PlanR
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { UpRequest } from '../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { isJsonObject } from '../lib/json.ts';
 import { readProgressWarning, warningFields } from '../lib/warnings.ts';
 import type { PeerConnection } from '../rpc/connection.ts';
 import { assertLabelsSupported } from '../rpc/label-support.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
-import { callPush } from '../rpc/push-call.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
 import { planDrillOperation, runDrillOperation } from '../workflows/drill.ts';
-import { packMissingObjects } from '../workflows/git-objects.ts';
 import { createUiOperations, type UiOperations } from './operations.ts';
 import { runPreviewOperation } from './preview.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
+import { loadComposeSource, withUploadedSource } from './uploaded-source.ts';
 
 /** The server-side state of one user's web UI. */
 export interface UiSession {
@@ -60,11 +58,11 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
     }
   }
   async function* runUp(request: object, signal: AbortSignal) {
-    yield* stream('Up', await withUploadedCompose(peers, request, signal), signal);
+    yield* stream('Up', await withUploadedSource(peers, request, signal), signal);
   }
   /** The browser plans each `Up` before it runs, so this also keeps proxy labels away from older nodes. */
   async function planUp(request: UpRequest, signal: AbortSignal) {
-    const up = await withUploadedCompose(peers, request, signal);
+    const up = await withUploadedSource(peers, request, signal);
     const reply = await calls.call<PlanReply>('Plan', { up }, signal);
     const { source, adopt, addDomains, protect, ignoreLabels } = request;
     // Older nodes drop the labels, but suggest their hosts.
@@ -126,7 +124,7 @@ const CALLS = [
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
   ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
   ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
-  'CheckDomain',
+  ...['CheckDomain', 'Catalog', 'Template', 'TemplateLogos'],
   ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges', 'DeleteSnapshots'],
   ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification', 'ScheduleFailoverTest'],
 ];
@@ -134,6 +132,8 @@ const CALLS = [
 /** A plan fetches the repository, which may be large. The backup store is remote, and may be slow. */
 const SLOW_CALL_MINUTES: Record<string, number> = {
   Plan: 15,
+  Catalog: 5,
+  Template: 5,
   SetBackupStore: 5,
   DeleteSnapshots: 10,
   Backups: 3,
@@ -182,27 +182,4 @@ async function* streamReplies<Reply extends object>(
     if (asCoveyError(thrown).code === 'unavailable') peers.discard(connection);
     throw thrown;
   }
-}
-
-/** Imported on demand, so that the CLI starts without the YAML parser. */
-const loadComposeSource = () => import('../workflows/compose-source.ts');
-
-/**
- * Uploads the file that a browser has put in `source.compose` of an `Up` request, and returns the
- * request with that upload as its source. Any other request is returned unchanged.
- */
-async function withUploadedCompose(
-  peers: UiConnections,
-  request: { app?: unknown; source?: unknown },
-  signal: AbortSignal,
-): Promise<object> {
-  if (!isJsonObject(request.source) || !('compose' in request.source)) return request;
-  const { prepareComposeUpload } = await loadComposeSource();
-  const upload = prepareComposeUpload(String(request.app ?? ''), request.source);
-  const { repo, branch, commit } = upload;
-  const connection = await peers.connection();
-  await callPush({ connection, signal }, { repo, branch, commit, force: true }, (_there, stored) =>
-    packMissingObjects(upload, stored),
-  );
-  return { ...request, source: { upload: commit } };
 }

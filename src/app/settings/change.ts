@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
+import { TEMPLATE_NAME } from '../../lib/input-rules.ts';
 import { normaliseRepo } from '../identity.ts';
 import { isPushedRepo } from '../pushed.ts';
 import { domainAddress, formatDomain, parseDomain } from './domain.ts';
@@ -30,6 +31,7 @@ interface SourceFields {
   upload?: string | undefined;
   envInBuilds?: boolean | undefined;
   origins?: readonly object[] | undefined;
+  template?: Partial<Record<'catalog' | 'name' | 'commit', string | undefined>> | null | undefined;
   repo?: string | undefined;
   branch?: string | undefined;
 }
@@ -140,6 +142,7 @@ function sourceOf({
   branch = '',
   envInBuilds,
   origins = [],
+  template,
 }: SourceFields): AppSource {
   if (upload !== '')
     return {
@@ -147,8 +150,22 @@ function sourceOf({
       commit: upload,
       ...(envInBuilds && { env_in_builds: true }),
       ...(origins.length > 0 && { origins: parseUploadOrigins(origins) }),
+      ...(template && { template: parseTemplateOrigin(template) }),
     };
   return { kind: 'git', repo: normaliseRepo(repo), branch: branch.trim() };
+}
+
+function parseTemplateOrigin({
+  catalog = '',
+  name = '',
+  commit = '',
+}: NonNullable<SourceFields['template']>) {
+  if (TEMPLATE_NAME.test(catalog) && TEMPLATE_NAME.test(name) && COMMIT.test(commit))
+    return { catalog, name, commit };
+  throw invalid(
+    "The upload's template is not valid.",
+    'Use the names and the commit from the `Template` call.',
+  );
 }
 
 function parseSource(fields: SourceFields): AppSource {

@@ -13,6 +13,8 @@ const sourceSchema = z.discriminatedUnion('kind', [
     env_in_builds: z.boolean().optional(),
     /** The directories from which the project was uploaded, the newest first. */
     origins: z.array(uploadOriginSchema).optional(),
+    /** Set if the files were made from a template. `commit` is that of its catalog. */
+    template: z.looseObject({ catalog: z.string(), name: z.string(), commit: z.string() }).optional(),
   }),
   z.looseObject({ kind: z.literal('git'), repo: z.string(), branch: z.string() }),
 ]);

@@ -11,6 +11,7 @@ const help = `
 covey checks each image at most once every four hours. To deploy the newer
 images, run \`covey app update\`. A second table lists newer tags of the same
 pattern, such as 18-alpine for 17-alpine. An update never changes a tag.
+For an app from a catalog, the command also reports a changed template.
 
 Examples:
   covey app outdated
@@ -34,7 +35,7 @@ export function outdatedCommand(): Command {
     });
 }
 
-export function outdatedText({ images, problems }: OutdatedReply): string {
+export function outdatedText({ images, templates, problems }: OutdatedReply): string {
   const rows = images.map((each) => [
     each.app,
     each.service,
@@ -54,6 +55,7 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
           ),
         ]),
     ...newerTagSections(images),
+    ...templateSections(templates),
     ...(problems.length === 0 ? [] : [formatTitledList('Problems:', problems)]),
   ].join('\n\n');
 }
@@ -76,6 +78,18 @@ function newerTagSections(images: readonly AppImage[]): string[] {
   return [
     ...(rows.length === 0 ? [] : [`Newer tags:\n${table}`, NEWER_TAG_HINT]),
     ...(errors.length === 0 ? [] : [formatTitledList('Cannot check for newer tags:', errors)]),
+  ];
+}
+
+function templateSections(templates: OutdatedReply['templates']): string[] {
+  const commands = templates.flatMap(({ app, template, error }) =>
+    error === '' ? [pastableCommand(`covey up catalog:${template} --name ${app}`)] : [],
+  );
+  const errors = templates.flatMap(({ app, error }) => (error === '' ? [] : [`${app}: ${error}`]));
+  const title = 'These templates have changed. To see the difference and rehearse the upgrade, run:';
+  return [
+    ...(commands.length === 0 ? [] : [formatTitledList(title, commands)]),
+    ...(errors.length === 0 ? [] : [formatTitledList('Cannot check these templates:', errors)]),
   ];
 }
 

@@ -10,4 +10,5 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   share?: string[];
   update?: boolean;
   forceRecreate?: boolean;
+  allowHostAccess?: boolean;
 }

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { CATALOG_PREFIX } from '../../lib/catalog.ts';
 import { addRehearsalFlags } from '../apps/rehearsal.ts';
 import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
@@ -17,6 +18,10 @@ fills its volume once, and later deploys do not change that volume.
 The cluster stores the settings, so a later \`covey up\` needs no flags. It asks
 for confirmation only if data would be dropped or no longer be protected.
 
+\`catalog:NAME\` installs a template that \`covey catalog search\` lists. If the app
+exists and its template has changed, covey shows the difference and rehearses
+the upgrade.
+
 With \`--no-start\`, the app stays stopped until \`covey start APP\` or the next
 \`covey up\`. Meanwhile, \`covey run APP SERVICE -- COMMAND\` can set it up. If
 the app is running, covey asks before it stops it.
@@ -25,15 +30,16 @@ Examples:
   covey up --domain shop.example.com
   covey up
   covey up --rehearse
+  covey up catalog:dokploy/immich --domain photos.example.com
   covey up --name staging --domain staging.example.com=web:8000 --generate DB_PASSWORD
   covey up https://git.example.com/shop.git --branch main --path deploy --yes`;
 
 export function upCommand(): Command {
   const command = new Command('up')
-    .description('deploy a compose project from a directory or a git repository')
+    .description('deploy a compose project from a directory, git or a catalog')
     .argument(
       '[dir]',
-      'directory of the project, or URL of a git repository (default: the current directory)',
+      'directory of the project, URL of a git repository, or catalog:[CATALOG/]NAME (default: the current directory)',
     );
   addSettingsFlags(command).option(
     '--branch <name>',
@@ -44,10 +50,19 @@ export function upCommand(): Command {
     .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')
     .option('--no-start', 'leave the app stopped, or stop it, so that setup commands can run first');
-  addRehearsalFlags(command, ['update', 'start']);
+  addRehearsalFlags(command, ['update', 'start'])
+    .option('--no-rehearse', 'deploy a changed template without a rehearsal')
+    .option(
+      '--allow-host-access',
+      "let a template use its node's Docker socket, paths, network or privileges",
+    );
   return addUpOperationFlags(command)
     .addHelpText('after', help)
     .action(async (source: string | undefined, flags: UpFlags) => {
+      if (source?.startsWith(CATALOG_PREFIX)) {
+        const { upFromCatalog } = await import('./from-catalog.ts');
+        return await upFromCatalog(command, source.slice(CATALOG_PREFIX.length), flags);
+      }
       // Imported on demand: the app validator is as large as the rest of the CLI.
       const { isRepositoryUrl, upFromRepository } = await import('./from-repository.ts');
       if (source !== undefined && (await isRepositoryUrl(source)))

@@ -1,7 +1,7 @@
 import { ADMINS_ONLY, assertRole } from '../../access/rules.ts';
 import { loadBaseDomain } from '../../cluster/base-domain.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { CLUSTER_SETTING_KEYS, isSecretSetting } from '../../config/cluster-keys.ts';
+import { CLUSTER_SETTING_KEYS, DEFAULT_CATALOGS, isSecretSetting } from '../../config/cluster-keys.ts';
 import { configSchema } from '../../config/schema.ts';
 import type { ConfigReply } from '../../generated/covey/v1/ConfigReply.ts';
 import type { NodeConfigReport } from '../../generated/covey/v1/NodeConfigReport.ts';
@@ -59,7 +59,12 @@ async function describeSettings(deps: ConfigHandlerDeps, signal: AbortSignal): P
       const stored = settings[key];
       const secret = isSecretSetting(key) || stored?.secret !== undefined;
       if (stored === undefined)
-        return { key, secret, source: 'default', value: formatConfigValue(defaults, key) };
+        return {
+          key,
+          secret,
+          source: 'default',
+          value: DEFAULT_CATALOGS[key] ?? formatConfigValue(defaults, key),
+        };
       return { key, secret, source: 'cluster', value: stored.value, changed: stored.changed, by: stored.by };
     }),
     nodes: await Promise.all(reports),

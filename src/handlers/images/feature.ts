@@ -17,7 +17,7 @@ import { createDigestCache } from './digest-cache.ts';
 import { imageAgeJobs, withImageAges } from './image-ages.ts';
 import { createMissingImageFetcher, startImageTransfers } from './image-transfers.ts';
 import { createOutdatedCheck } from './outdated.ts';
-import { outdatedHandler } from './outdated-handlers.ts';
+import { type FindChangedTemplates, outdatedHandler } from './outdated-handlers.ts';
 import { IMAGE_ACCESS_RULES } from './rules.ts';
 import { createImageComparison } from './same-image.ts';
 import { scheduleUpdatesHandler } from './schedule-handler.ts';
@@ -39,6 +39,7 @@ export function imagesFeature(
   { pace }: VolumesFeature,
   { compose }: ReleasesFeature,
   { unusedImages: { trackPull, withoutRemovals } }: DisksFeature,
+  findChangedTemplates: FindChangedTemplates,
 ): ImagesFeature {
   const { node, kv, deployRoot, logger } = cluster;
   const settings = {
@@ -85,7 +86,10 @@ export function imagesFeature(
     }),
     rules: IMAGE_ACCESS_RULES,
     handlers: {
-      Cluster: { Outdated: outdatedHandler(cluster), ScheduleUpdates: scheduleUpdatesHandler(engine) },
+      Cluster: {
+        Outdated: outdatedHandler({ ...cluster, findChangedTemplates }),
+        ScheduleUpdates: scheduleUpdatesHandler(engine),
+      },
       Peer: {
         Outdated: async (request, call) => ({
           images: await (request.withTags ? outdatedWithTags : outdated)(request, call.signal),

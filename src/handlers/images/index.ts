@@ -1,3 +1,3 @@
 export type { ImagesFeature } from './feature.ts';
-export { queryAppImages } from './outdated-handlers.ts';
+export { type FindChangedTemplates, queryAppImages } from './outdated-handlers.ts';
 export type { RunScheduledUpdate } from './scheduled-update.ts';

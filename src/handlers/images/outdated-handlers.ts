@@ -1,12 +1,20 @@
+import type { NamedRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, recordsOf } from '../../cluster/records.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { AppImage, AppImage__Output } from '../../generated/covey/v1/AppImage.ts';
+import type { ChangedTemplate } from '../../generated/covey/v1/ChangedTemplate.ts';
 import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
+
+/** Returns the apps whose template has changed in its catalog. */
+export type FindChangedTemplates = (
+  apps: readonly NamedRecord[],
+  options: { signal: AbortSignal; withinMs: number },
+) => Promise<ChangedTemplate[]>;
 
 type ImageQuery = Omit<NodeOutdatedRequest__Output, 'withTags'>;
 
@@ -36,7 +44,10 @@ const REGISTRY_TIMEOUT_MS = 40_000;
 export function outdatedHandler({
   memory,
   peer,
-}: Pick<ClusterContext, 'memory' | 'peer'>): RpcHandlers['Cluster']['Outdated'] {
+  findChangedTemplates,
+}: Pick<ClusterContext, 'memory' | 'peer'> & {
+  findChangedTemplates: FindChangedTemplates;
+}): RpcHandlers['Cluster']['Outdated'] {
   return async ({ app }, { signal }) => {
     const records = recordsOf(memory.view().apps);
     const apps = app === '' ? records.readable : [findApp(records, app)];
@@ -56,9 +67,17 @@ export function outdatedHandler({
         return [];
       }
     });
-    const images = (await Promise.all(queries)).flat();
+    const [perApp, templates] = await Promise.all([
+      Promise.all(queries),
+      findChangedTemplates(apps, { signal, withinMs: REGISTRY_TIMEOUT_MS }),
+    ]);
     const details = problems.toSorted(({ app: a = '' }, { app: b = '' }) => (a < b ? -1 : 1));
-    return { images: images.toSorted(byService), details, problems: details.map(problemText) };
+    return {
+      images: perApp.flat().toSorted(byService),
+      templates,
+      details,
+      problems: details.map(problemText),
+    };
   };
 }
 

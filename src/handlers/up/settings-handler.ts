@@ -94,7 +94,12 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
 
 const sourceMessageOf = (source: AppSource): Source =>
   source.kind === 'upload'
-    ? { upload: source.commit, origins: source.origins ?? [], envInBuilds: source.env_in_builds ?? false }
+    ? {
+        upload: source.commit,
+        origins: source.origins ?? [],
+        envInBuilds: source.env_in_builds ?? false,
+        ...(source.template && { template: source.template }),
+      }
     : { repo: source.repo, branch: source.branch };
 
 const serviceOf = (containers: AppRecord['ct'], container: string | undefined): string | undefined =>

@@ -9,7 +9,11 @@ import { assertNewAppName } from '../../app/settings/name.ts';
 import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
-import { assertSettingsSupported, reportedPeers } from '../../cluster/node-support.ts';
+import {
+  assertSettingsSupported,
+  assertTemplatesSupported,
+  reportedPeers,
+} from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import {
   type AppRecords,
@@ -207,7 +211,9 @@ async function resolveUp(
   const identity = resolveAppIdentity(tenant, stored ?? namedAppSource(app), records);
 
   const members = await deps.members();
-  assertSettingsSupported(reportedPeers(deps.gossip, members), records);
+  const peers = reportedPeers(deps.gossip, members);
+  assertSettingsSupported(peers, records);
+  if (settings.source?.kind === 'upload' && settings.source.template) assertTemplatesSupported(peers);
   if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)

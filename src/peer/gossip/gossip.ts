@@ -29,6 +29,7 @@ import {
   OFFLINE_PREVIEW_CAPABILITY,
   PROXY_TLS_CAPABILITY,
   REHEARSAL_CAPABILITY,
+  TEMPLATES_CAPABILITY,
 } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
@@ -94,6 +95,7 @@ export function createNodeGossip(deps: {
       LEASE_CONFIRMATION_CAPABILITY,
       REHEARSAL_CAPABILITY,
       OFFLINE_PREVIEW_CAPABILITY,
+      TEMPLATES_CAPABILITY,
     ],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),

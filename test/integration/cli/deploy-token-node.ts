@@ -34,6 +34,7 @@ import {
   DATA_FILES_CAPABILITY,
   OFFLINE_PREVIEW_CAPABILITY,
   REHEARSAL_CAPABILITY,
+  TEMPLATES_CAPABILITY,
 } from '../../../src/observed/facts.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
@@ -134,6 +135,7 @@ export async function startDeployNode(options: {
     APP_SETTINGS_CAPABILITY,
     DATA_FILES_CAPABILITY,
     OFFLINE_PREVIEW_CAPABILITY,
+    TEMPLATES_CAPABILITY,
     REHEARSAL_CAPABILITY,
   ];
   const listSnapshots = nodeSnapshotsHandler({ store, engine });

@@ -21,6 +21,7 @@ const testedSeparately = [
   'import',
   'health',
   'check',
+  'catalog',
   'ca',
   'cluster',
   'login',

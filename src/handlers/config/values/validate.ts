@@ -6,6 +6,7 @@ import { formatSize } from '../../../lib/bytes.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { parseEventKinds, receiverNameOf } from '../../events/index.ts';
+import { parseCatalogSetting } from './catalog.ts';
 import {
   CA_SETTING_KEYS,
   invalidSettingError,
@@ -52,7 +53,8 @@ export async function validateSetting(
     parseEventKinds(kinds);
     return { text, summary: receiverNameOf(new URL(url)) };
   }
-  if (key === 'git.knownHosts') await assertKnownHosts(text, signal);
+  if (group === 'catalog') parseCatalogSetting(key, text);
+  else if (key === 'git.knownHosts') await assertKnownHosts(text, signal);
   else if (group !== 'registry') parsePeerSetting(key, text);
   else if (!/^[^\s:]+:./s.test(text))
     throw invalidSettingError(key, 'USER:PASSWORD, or a password with `--user`');

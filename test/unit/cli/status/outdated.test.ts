@@ -26,7 +26,7 @@ it('shows the running and the newest digest of each image, and the command to up
     { ...image, service: 'pinned', pinned: true },
     { ...image, service: 'index', newest: digest('c') },
   ];
-  expect(outdatedText({ images, problems: ['n2: away'], details: [] })).toBe(
+  expect(outdatedText({ images, templates: [], problems: ['n2: away'], details: [] })).toBe(
     `
 APP   SERVICE  IMAGE             RUNS          REGISTRY
 shop  web      node:24           aaaaaaaaaaaa  up to date
@@ -53,7 +53,7 @@ it('lists newer tags by the kind of change, and suggests no update for them', ()
     { ...image, image: 'wiki:1.4.2', newerTags },
     { ...image, service: 'api', tagsError: 'No route.' },
   ];
-  const text = outdatedText({ images, problems: [], details: [] });
+  const text = outdatedText({ images, templates: [], problems: [], details: [] });
   expect(text).toContain(`Newer tags:
 APP   SERVICE  IMAGE       PATCH  MINOR  MAJOR
 shop  web      wiki:1.4.2  1.4.7  -      2.0.0`);

@@ -43,6 +43,7 @@ const viewerCalls = [
     'Steps',
   ],
   ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'Config', 'OpenSite', 'PreviousLogs'],
+  ...['Catalog', 'Template', 'TemplateLogos'],
 ];
 const adminCalls = [
   'SetConfig',
@@ -66,6 +67,7 @@ const allowedCalls: Record<string, readonly string[]> = {
 /** The calls that a tenant may make and that target no app. */
 const tenantGeneralCalls = [
   ...['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI', 'BaseDomain', 'Usage'],
+  ...['Catalog', 'TemplateLogos'],
   // The handler compares the owner, because the app may have no record.
   ...['PreviousLogs', 'DeleteSnapshots'],
   // The handler compares the owner of the host.
@@ -76,7 +78,7 @@ const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Stop', 'Start', 'Restart'],
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
-  ...['Traffic', 'Steps', 'Outdated', 'ScheduleUpdates', 'SiteCertificates'],
+  ...['Traffic', 'Steps', 'Outdated', 'ScheduleUpdates', 'SiteCertificates', 'Template'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover', 'TestFailover', 'ScheduleFailoverTest'],
   ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],
   ...['CopyIn', 'CopyOut'],

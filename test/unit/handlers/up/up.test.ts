@@ -338,6 +338,13 @@ describe('Up', () => {
     await expect(createCluster(records, options).up({ source: upload })).rejects.toThrow(message);
   });
 
+  test('refuses a template while the nodes support only other uploads', async () => {
+    const template = { catalog: 'team', name: 'shop', commit: RUNNING };
+    await expect(createCluster({}).up({ source: { ...upload, template } })).rejects.toThrow(
+      'A template needs a newer version of covey on n1, n2, n3.',
+    );
+  });
+
   test.each<[ClusterOptions, Record<string, object>]>([
     [{ down: ['n1'] }, {}],
     [{ unknown: ['n1'], down: ['n1'] }, { shop }],

@@ -1,0 +1,2 @@
+export { loadSettingsDocument } from './document.ts';
+export { type CatalogAddress, parseCatalogSetting } from './values/catalog.ts';
