@@ -16,6 +16,7 @@ const FULL = [
   'e2e/operators',
   'e2e/snapshots',
   'e2e/tenants',
+  'full/catalog',
   'full/cluster',
   'full/commands/import',
   'full/consul-outage',

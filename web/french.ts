@@ -1,6 +1,7 @@
 import { FRENCH_ADMINISTRATION } from './french/administration.ts';
 import { FRENCH_APP } from './french/app.ts';
 import { FRENCH_APP_SETTINGS } from './french/app-settings.ts';
+import { FRENCH_CATALOG } from './french/catalog.ts';
 import { FRENCH_COMMON } from './french/common.ts';
 import { FRENCH_CONFIGURATION } from './french/configuration.ts';
 import { FRENCH_DATA } from './french/data.ts';
@@ -16,6 +17,7 @@ export const FRENCH: Readonly<Record<string, string>> = {
   ...FRENCH_ADMINISTRATION,
   ...FRENCH_APP,
   ...FRENCH_APP_SETTINGS,
+  ...FRENCH_CATALOG,
   ...FRENCH_COMMON,
   ...FRENCH_CONFIGURATION,
   ...FRENCH_DATA,

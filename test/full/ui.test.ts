@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Browser } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { useOnlyCatalog } from '../e2e/catalogs.ts';
 import { waitForPeer } from '../e2e/peer-settings.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
 import { configureSftpStore } from '../e2e/sftp-store.ts';
@@ -20,6 +21,7 @@ import { createLaptop, fetchPage, type Laptop, removeApp } from '../e2e/up/lapto
 import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
 import { dragAppToNode, findAccessibilityViolations } from '../integration/ui/browser.ts';
 import { launchChromium } from '../support/chromium.ts';
+import { readerTemplate } from '../support/templates.ts';
 
 const APP = 'greeter';
 const HOST = 'greeter.ui.lab';
@@ -62,7 +64,7 @@ const APP_TABS = [
   'settings',
 ];
 const pagesWith = (app: string) => [
-  ...['', 'apps', 'new/compose', 'new/git', 'new/import', 'backups', 'activity', 'search/e'],
+  ...['', 'apps', 'new/catalog', 'new/compose', 'new/git', 'new/import', 'backups', 'activity', 'search/e'],
   ...APP_TABS.map((tab) => `app/${app}/${tab}`),
   ...['nodes', 'nodes/node1', 'nodes/node1/apps', 'nodes/node1/doctor', 'nodes/node1/if-lost'],
   ...['access', 'access/tokens', 'access/sso', 'access/users/ui-admin'],
@@ -101,6 +103,7 @@ beforeAll(async () => {
   laptop = cleanup.adopt(await createLaptop(), ({ remove }) => remove());
   cleanup.use(await configureSftpStore(laptop.pathOf(''), '--between', '01:00-01:01', '--zone', 'UTC'));
   cleanup.defer(removeAll);
+  cleanup.use(await useOnlyCatalog(readerTemplate()));
   token = await createUserToken('ui-admin', '--role', 'admin');
   browser = cleanup.use(
     await launchChromium(`--host-resolver-rules=MAP ${SITE} ${await lab.address('node2')}`),
@@ -154,6 +157,7 @@ it('a user signs in with a token and sees all nodes', async () => {
 
 it('creates an app from a pasted compose file and a domain', async () => {
   await ui.byRole('link', 'New app').click();
+  await ui.byRole('link', 'Compose file').click();
   await ui.fill('Compose file', COMPOSE);
   await ui.fill('Domain', HOST);
   await ui.waitForText('--generate DB_PASSWORD');
@@ -268,7 +272,7 @@ it('protects a new site whose proxy label covey cannot apply, and renames its ap
   const host = 'private.ui.lab';
   const label = 'traefik.http.routers.web.middlewares=sso@file';
   const labels = JSON.stringify([`traefik.http.routers.web.rule=Host(\`${host}\`)`, label]);
-  await ui.open('new');
+  await ui.open('new/compose');
   await ui.fill(
     'Compose file',
     COMPOSE.replace(APP, 'private').replace('init: true', `init: true\n    labels: ${labels}`),
@@ -362,7 +366,7 @@ it("a tenant creates an app, and no page or response contains another user's app
     JSON.parse = (text) => ((received += text), parse(text));
   }`);
   await tenant.signIn(await createUserToken('ui-tenant', '--role', 'tenant', ...limits));
-  await tenant.open('new');
+  await tenant.open('new/compose');
   await tenant.fill(
     'Compose file',
     COMPOSE.replace(APP, TENANT_APP).replace(

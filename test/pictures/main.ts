@@ -64,7 +64,7 @@ async function takePictures({
   await save('logs', '.full-height', 'dark');
   await open('nodes/node1');
   await save('node', '.chart canvas');
-  await open('new');
+  await open('new/compose');
   await fill('Compose file', COMPOSE);
   await fill('Domain', 'photos.office.lab');
   await waitForText('--generate DB_PASSWORD');

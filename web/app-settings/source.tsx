@@ -36,7 +36,7 @@ export function SourceCard({ app, settings }: SourceProps) {
         )
       }
     >
-      {!source && (
+      {!source && !settings?.source?.template && (
         <p class="muted">
           {t('The files were uploaded. Automatic deploys and previews need a git repository.')}
         </p>

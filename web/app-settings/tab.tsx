@@ -1,6 +1,7 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import { codeSourceOf } from '../app/source.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
+import { TemplateCard } from '../catalog/template-card.tsx';
 import { useUi } from '../context.ts';
 import { t } from '../i18n.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
@@ -26,6 +27,7 @@ export function AppSettingsTab({ app, details }: AppTabProps) {
       {settings?.hasSettings === false && <AdoptNotice app={app} />}
       <div class="grid two">
         <div class="stack">
+          {settings?.source?.template && !app.trial && <TemplateCard app={app} settings={settings} />}
           <SourceCard app={app} settings={settings} />
           {source && <FollowCard app={app} />}
           <ImagesCard app={app} outdated={details.outdated} hasSettings={settings?.hasSettings !== false} />

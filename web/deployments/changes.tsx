@@ -114,7 +114,7 @@ function Difference({ change: { change, before, after } }: { change: SettingChan
   );
 }
 
-const FileChanges = ({
+export const FileChanges = ({
   file: { name, lines, added, removed },
   isOpen,
 }: {

@@ -1,3 +1,4 @@
+import { isOwnSecretName } from '../../src/lib/input-rules.ts';
 import type { SourceDefaults } from '../../src/workflows/compose-source.ts';
 import { domainArgument } from '../domains/addresses.ts';
 import { labelOptions, NO_LABEL_CHOICES } from '../domains/label-options.ts';
@@ -53,13 +54,11 @@ export const composeChanges = ({ variables, paths }: AppDraft, compose: string):
   paths: Object.fromEntries(Object.entries(paths).filter(([path]) => compose.includes(`${path}:`))),
 });
 
-/** A random value suits an app's own password, but not the credentials of another service. */
-export function defaultVariableEdit(name: string): VariableEdit {
-  const isOwnSecret =
-    /(^|_)(PASSWORD|PASS|SECRET|SECRET_KEY(_BASE)?|SALT)$/i.test(name) &&
-    !/ADMIN|API|AWS|CLIENT|LDAP|MAIL|S3|SMTP|STRIPE/i.test(name);
-  return { name, action: isOwnSecret ? 'generate' : 'set', value: '' };
-}
+export const defaultVariableEdit = (name: string): VariableEdit => ({
+  name,
+  action: isOwnSecretName(name) ? 'generate' : 'set',
+  value: '',
+});
 
 /** Returns the call that creates the app, or undefined if the pasted variables are invalid. */
 export function newAppCall(

@@ -1,4 +1,6 @@
-import { FileCode, GitBranch, Import, Lock } from 'lucide';
+import { FileCode, GitBranch, Import, LayoutGrid, Lock } from 'lucide';
+import { Gallery } from '../catalog/gallery.tsx';
+import { InstallForm } from '../catalog/install-form.tsx';
 import type { PageProps } from '../context.ts';
 import { useUi } from '../context.ts';
 import { linkTo } from '../format.ts';
@@ -10,13 +12,14 @@ import { NewAppForm } from './form.tsx';
 import { ImportForm } from './import-form.tsx';
 
 const TABS = [
+  { name: 'catalog', title: t('Catalog'), icon: LayoutGrid },
   { name: 'compose', title: t('Compose file'), icon: FileCode },
   { name: 'git', title: t('Git repository'), icon: GitBranch },
   { name: 'import', title: t('Import from a server'), icon: Import },
 ] as const;
 
-/** The page `#/new/TAB`. */
-export function NewAppPage({ path: [requested] }: PageProps) {
+/** The page `#/new/TAB`, or `#/new/catalog/CATALOG/NAME` for one template. */
+export function NewAppPage({ path: [requested, ...rest] }: PageProps) {
   const { canAct } = useUi();
   const { name } = TABS.find((tab) => tab.name === requested) ?? TABS[0];
   const tabs = TABS.map((tab) => ({ ...tab, href: linkTo('new', tab.name), isCurrent: tab.name === name }));
@@ -26,11 +29,16 @@ export function NewAppPage({ path: [requested] }: PageProps) {
       {canAct ? (
         <>
           <Tabs label={t('Source')} tabs={tabs} />
-          {name === 'import' ? <ImportForm /> : <NewAppForm key={name} kind={name} />}
+          <SourceTab name={name} template={rest.join('/')} />
         </>
       ) : (
         <Empty icon={Lock} title={t('Your role cannot create apps.')} />
       )}
     </>
   );
+}
+
+function SourceTab({ name, template }: { name: (typeof TABS)[number]['name']; template: string }) {
+  if (name === 'catalog') return template === '' ? <Gallery /> : <InstallForm key={template} id={template} />;
+  return name === 'import' ? <ImportForm /> : <NewAppForm key={name} kind={name} />;
 }

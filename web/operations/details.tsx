@@ -2,6 +2,7 @@ import { Circle, CircleCheck, CircleX, type IconNode, LoaderCircle, Undo2 } from
 import type { ComponentChildren } from 'preact';
 import type { UiOperation } from '../../src/ui/operations.ts';
 import { type ApiError, callApi } from '../api.ts';
+import { InstalledTemplate } from '../catalog/installed.tsx';
 import { DrillCharts } from '../charts/drill-charts.tsx';
 import { formatDuration } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
@@ -57,6 +58,9 @@ export function OperationDetails({
         </Alert>
       )}
       {operation.rehearsal && !isRunning && !error && <RehearsalResult operation={operation} />}
+      {operation.template && !operation.rehearsal && operation.outcome && (
+        <InstalledTemplate app={operation.app} />
+      )}
       {operation.outcome?.wait && <RequestWait wait={operation.outcome.wait} />}
       <Warnings warnings={warnings} />
       {load && <DrillCharts load={load} />}

@@ -111,9 +111,12 @@ function withOutcome(
   failure: UiOperation['error'],
 ): UiOperation {
   const { id, app, begun, ended, errorCode: code, errorMessage: message } = past;
-  const { plan, steps = {}, warnings = [], output = past.output ? [past.output] : [] } = live ?? {};
+  const { error: _, ...known } = live ?? {};
+  const { steps = {}, warnings = [], output = past.output ? [past.output] : [] } = live ?? {};
   const error = failure?.code === code ? failure : { code, message, hint: '' };
   return {
+    // Only this web UI has the result of a rehearsal, and the template of a deploy.
+    ...known,
     id,
     app,
     method: '',
@@ -122,7 +125,6 @@ function withOutcome(
     steps,
     warnings,
     output,
-    ...(plan && { plan }),
     ...(past.outcome !== 'done' && { error }),
   };
 }

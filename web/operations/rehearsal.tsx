@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import { CATALOG_PREFIX } from '../../src/lib/catalog.ts';
 import type { UiOperation } from '../../src/ui/operations.ts';
 import { useUi } from '../context.ts';
 import { appLinkOf, appTitleOf, formatTimeSpan } from '../format.ts';
@@ -59,6 +60,7 @@ export function RehearsalResult({ operation }: { operation: UiOperation }) {
   if (!result)
     return <Alert tone="warn" title={t('Nothing was rehearsed. Upgrade all nodes to covey 0.4.0.')} />;
   const { id, node, waitMs, found } = result;
+  const title = operation.template ? t('Deploy the upgrade') : t('Deploy these images');
   const canDeploy = canAct && app !== undefined && id !== '';
   return (
     <>
@@ -68,7 +70,7 @@ export function RehearsalResult({ operation }: { operation: UiOperation }) {
         actions={
           canDeploy && (
             <Button variant="primary" onClick={() => setDeploying(true)}>
-              {t('Deploy these images')}
+              {title}
             </Button>
           )
         }
@@ -91,7 +93,7 @@ export function RehearsalResult({ operation }: { operation: UiOperation }) {
       </Alert>
       {isDeploying && app && (
         <OperationDialog
-          title={t('Deploy these images')}
+          title={title}
           subject={appTitleOf(app)}
           description={t(
             'Deploys exactly the release that was rehearsed, and undoes it if the app fails to start.',
@@ -106,7 +108,9 @@ export function RehearsalResult({ operation }: { operation: UiOperation }) {
               newestImages: true,
               rehearsalId: id,
             },
-            command: ['app', 'update', app.name, '--rehearse'],
+            command: operation.template
+              ? ['up', `${CATALOG_PREFIX}${operation.template}`, '--name', app.name]
+              : ['app', 'update', app.name, '--rehearse'],
           }}
           onStarted={(started) => {
             location.hash = appLinkOf(app.name, 'deployments', started);

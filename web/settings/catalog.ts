@@ -12,6 +12,7 @@ export interface SettingDescription {
 }
 
 const PEM_EXAMPLE = '-----BEGIN CERTIFICATE-----';
+const CATALOG_DESCRIPTION = t('The git repository with these templates, or "off".');
 
 /** The cluster settings, in the order of the page. */
 export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
@@ -56,6 +57,8 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
     description: t('The host keys of git and SFTP servers, as ssh-keyscan prints them.'),
     isMultiline: true,
   },
+  'catalog.dokploy': { title: 'Dokploy', description: CATALOG_DESCRIPTION, example: 'off' },
+  'catalog.coolify': { title: 'Coolify', description: CATALOG_DESCRIPTION, example: 'off' },
   'edge.trusted': {
     title: t('Trusted proxies'),
     description: t('The networks of CDNs and load balancers whose X-Forwarded-For header is trusted.'),
@@ -135,14 +138,15 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
   },
 };
 
-/** Also describes registries and receivers, which users name, and the settings of a newer peer. */
+/** Also describes registries, receivers and catalogs, which users name, and the settings of a newer peer. */
 export const describeSetting = (key: string): SettingDescription =>
-  SETTING_CATALOG[key] ?? { title: key.replace(/^(registry|webhooks)\./, ''), description: '' };
+  SETTING_CATALOG[key] ?? { title: key.replace(/^(registry|webhooks|catalog)\./, ''), description: '' };
 
 export const SETTING_GROUPS = {
   acme: t('Domains and certificates'),
   git: t('Private repositories'),
   registry: t('Registry logins'),
+  catalog: t('Catalogs'),
   edge: t('Load balancers'),
   login: t('Single sign-on'),
   webhooks: t('Notifications'),

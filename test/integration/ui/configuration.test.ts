@@ -9,7 +9,8 @@ const app = 'shop_main.41111';
 const COMPOSE = 'services: { web: { image: photos, command: $DB_PASSWORD $TITLE } }';
 
 test('creates an app from a pasted file, and keeps the form if the deploy fails', async () => {
-  const { page, fill, click, shows, sent, navigate, failNextOperation, errors } = await openPage('#/new');
+  const { page, fill, click, shows, sent, navigate, failNextOperation, errors } =
+    await openPage('#/new/compose');
   await fill('Compose file', 'a: [');
   await shows('not valid YAML');
   await fill('Domain', 'p.example.com');
@@ -36,7 +37,7 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
       set: [{ name: 'TITLE', value: Buffer.from('été').toString('base64') }],
     },
   });
-  await navigate('#/new');
+  await navigate('#/new/compose');
   await shows(
     'covey up --name photos --domain p.example.com --unpublish 5432 --generate DB_PASSWORD --env TITLE',
   );
@@ -44,7 +45,7 @@ test('creates an app from a pasted file, and keeps the form if the deploy fails'
 });
 
 test("lists a new app's differences from Docker Compose", async () => {
-  const { page, fill, shows } = await openPage('#/new');
+  const { page, fill, shows } = await openPage('#/new/compose');
   await fill('Compose file', COMPOSE);
   await page.locator('summary::-p-text(Differences from Docker Compose: 1)').click();
   await shows('Logs are rotated. Set logging.');
@@ -52,7 +53,7 @@ test("lists a new app's differences from Docker Compose", async () => {
 });
 
 test('does not deploy a pasted file that mounts another file', async () => {
-  const { page, fill, shows, responses } = await openPage('#/new');
+  const { page, fill, shows, responses } = await openPage('#/new/compose');
   responses.Plan = () => ({ plan: { warningDetails: [{ reason: 'path-missing', subject: './Caddyfile' }] } });
   await fill('Compose file', 'services: {}');
   await shows('./Caddyfile is mounted, but only the compose file is uploaded.');
@@ -155,7 +156,7 @@ test('shows the warnings of a change of the source before it deploys', async () 
 });
 
 test('a viewer gets only actions that change nothing, and requests no secrets', async () => {
-  const { page, shows, sent, navigate } = await openPage('#/new', { role: 'viewer' });
+  const { page, shows, sent, navigate } = await openPage('#/new/compose', { role: 'viewer' });
   await shows('Your role cannot create apps.');
   for (const [tab, text] of Object.entries({
     variables: 'LOG_LEVEL',
@@ -176,7 +177,7 @@ test('a viewer gets only actions that change nothing, and requests no secrets', 
 
 test('a tenant with a quota confirms the name before the upload, and sees only allowed nodes', async () => {
   const limits = { apps: 9, nodes: ['node1', 'node3'], domains: [], repositories: [] };
-  const { page, fill, click, shows, sent } = await openPage('#/new', { role: 'tenant', limits });
+  const { page, fill, click, shows, sent } = await openPage('#/new/compose', { role: 'tenant', limits });
   await fill('Compose file', COMPOSE);
   await shows('covey up --name photos');
   expect(sent.Plan).toBeUndefined();

@@ -50,7 +50,7 @@ async function openLabelled(hash: string) {
 }
 
 test('a new app with an unsupported label is deployed only after a choice for its current domain', async () => {
-  const { page, fill, click, toggle, shows, sent, errors } = await openLabelled('#/new');
+  const { page, fill, click, toggle, shows, sent, errors } = await openLabelled('#/new/compose');
   await fill('Compose file', 'services: { web: { image: photos } }');
   await fill('Domain', 'old.example.com');
   await toggle('Require a covey sign-in for old.example.com');

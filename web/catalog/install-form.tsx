@@ -1,0 +1,202 @@
+import { Rocket, ScanSearch } from 'lucide';
+import { useState } from 'preact/hooks';
+import { appNameFrom } from '../../src/app/settings/name.ts';
+import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Summary.ts';
+import type { TemplateReply__Output as TemplateReply } from '../../src/generated/covey/v1/TemplateReply.ts';
+import { unlessInvalid } from '../../src/lib/errors.ts';
+import { type ApiError, callApi } from '../api.ts';
+import { useUi } from '../context.ts';
+import { DnsBadge } from '../domains/dns.tsx';
+import { describePortReach, portLabelOf } from '../domains/port-text.ts';
+import { operationLinkOf } from '../format.ts';
+import { t } from '../i18n.ts';
+import { appNameError, vacantAppName } from '../new-app/app-name.ts';
+import { optionalFlag } from '../new-app/command.ts';
+import { useDraft } from '../new-app/use-draft.ts';
+import { type OperationCall, startOperation, usePlan } from '../operations/operation-dialog.tsx';
+import { Warnings, warningsIn } from '../operations/warnings.tsx';
+import { useFetchedOnce } from '../state.ts';
+import { Alert, ErrorAlert } from '../ui/alert.tsx';
+import { Button } from '../ui/button.tsx';
+import { Command } from '../ui/code.tsx';
+import { Collapsible } from '../ui/collapsible.tsx';
+import { TextField } from '../ui/fields.tsx';
+import { Card, Facts } from '../ui/layout.tsx';
+import { Loaded, Loading } from '../ui/states.tsx';
+import { useBusy } from '../ui/use-busy.ts';
+import {
+  type AnswerProps,
+  NO_ANSWERS,
+  QuestionFields,
+  TemplateFacts,
+  templateCallOf,
+  useTemplate,
+  VariableField,
+} from './template-fields.tsx';
+
+/** Installs the template `CATALOG/NAME`. */
+export function InstallForm({ id }: { id: string }) {
+  return (
+    <Loaded fetched={useTemplate({ name: id })}>{(template) => <Form id={id} template={template} />}</Loaded>
+  );
+}
+
+function Form({ id, template }: { id: string; template: TemplateReply }) {
+  const { cluster, me } = useUi();
+  const [draft, set] = useDraft(`install ${id}`, {
+    name: undefined as string | undefined,
+    domain: '',
+    answers: NO_ANSWERS,
+  });
+  const base = useFetchedOnce((signal) => callApi<{ domain: string }>('BaseDomain', {}, signal)).data?.domain;
+  // A plan uploads the template, which uses up a tenant's quota, so it is made only on request.
+  const [reviewed, setReviewed] = useState('');
+  const name = draft.name ?? vacantAppName(unlessInvalid(() => appNameFrom(id)) ?? 'app', cluster.apps);
+  const nameError = appNameError(name, cluster.apps);
+  const answered = templateCallOf(template, template, draft.answers);
+  const hasDomain = draft.domain !== '' || Boolean(base) || !template.needsDomain;
+  const call: OperationCall | undefined =
+    answered && hasDomain && name !== '' && !nameError
+      ? {
+          method: 'Up',
+          request: {
+            app: name,
+            createOnly: true,
+            addDomains: draft.domain ? [draft.domain] : [],
+            ...answered.fields,
+          },
+          command: [...answered.command, '--name', name, ...optionalFlag('--domain', draft.domain)],
+        }
+      : undefined;
+  const form: AnswerProps = { answers: draft.answers, onChange: (answers) => set({ answers }) };
+  const onSubmit = (event: SubmitEvent) => {
+    event.preventDefault();
+    setReviewed(JSON.stringify(call ?? ''));
+  };
+  const allowed = me?.limits?.domains;
+  return (
+    <div class="grid two">
+      <Card title={template.entry?.title ?? id} description={template.entry?.description}>
+        <form class="stack" onSubmit={onSubmit}>
+          <TextField
+            label={t('Domain')}
+            example={base ? `${name}.${base}` : 'app.example.com'}
+            isRequired={template.needsDomain && !base}
+            hint={allowed && t('Allowed: {}', allowed.join(', ') || t('None'))}
+            value={draft.domain}
+            onChange={(domain) => set({ domain: domain.trim() })}
+          />
+          <QuestionFields questions={template} {...form} />
+          <FixedPasswords template={template} {...form} />
+          <Collapsible title={t('Name of the app: {}', name)}>
+            {() => (
+              <TextField
+                label={t('Name')}
+                value={name}
+                error={nameError}
+                onChange={(text) => set({ name: text.trim() })}
+              />
+            )}
+          </Collapsible>
+          <div class="row">
+            <Button type="submit" icon={ScanSearch} isDisabled={!call}>
+              {t('Review')}
+            </Button>
+          </div>
+        </form>
+        <TemplateFacts template={template} />
+      </Card>
+      {call && reviewed === JSON.stringify(call) && <Review key={reviewed} app={name} call={call} />}
+    </div>
+  );
+}
+
+function FixedPasswords({
+  template: { fixedPasswords },
+  ...form
+}: { template: TemplateReply } & AnswerProps) {
+  if (fixedPasswords.length === 0) return null;
+  const variables = [...new Set(fixedPasswords.flatMap(({ variable }) => variable || []))];
+  return (
+    <Alert tone="warn" title={t('Anyone can look up these default passwords.')}>
+      <p class="multiline">{[...new Set(fixedPasswords.map(({ name }) => name))].join(', ')}</p>
+      {variables.length > 0 && (
+        <Collapsible title={t('Replace them')}>
+          {() => variables.map((name) => <VariableField key={name} name={name} hint="" {...form} />)}
+        </Collapsible>
+      )}
+    </Alert>
+  );
+}
+
+/** Shows the plan of the installation, and starts it. */
+function Review({ app, call }: { app: string; call: OperationCall }) {
+  const { plan: reply, error: planError, requestPlan } = usePlan(call);
+  const [error, setError] = useState<ApiError>();
+  const { isBusy, runExclusive } = useBusy();
+  const summary = reply?.plan?.summary;
+  const install = async () => {
+    // The peer chooses the nodes for each request, but the user has seen these.
+    const id = await startOperation('Up', {
+      ...call.request,
+      master: summary?.master,
+      slave: summary?.slave,
+    });
+    location.hash = operationLinkOf(app, id);
+  };
+  return (
+    <Card title={t('Detected by covey')}>
+      {summary ? <SummaryFacts summary={summary} /> : !planError && <Loading />}
+      <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply?.plan)]} />
+      <ErrorAlert error={planError ?? error} />
+      <div class="row new-app-buttons">
+        <Command command={call.command} />
+        {planError && <Button onClick={requestPlan}>{t('Analyze again')}</Button>}
+        <Button
+          variant="primary"
+          icon={Rocket}
+          isDisabled={!summary}
+          isBusy={isBusy}
+          onClick={() => runExclusive(install).catch(setError)}
+        >
+          {t('Install')}
+        </Button>
+      </div>
+    </Card>
+  );
+}
+
+function SummaryFacts({
+  summary: { services, sites, ports, paths, dns, master, slave },
+}: {
+  summary: Summary;
+}) {
+  const lines = (texts: readonly string[]) =>
+    texts.length > 0 &&
+    texts.map((text) => (
+      <div key={text} class="multiline">
+        {text}
+      </div>
+    ));
+  const replicated = paths.filter(({ protection }) => protection === 'replicated');
+  return (
+    <>
+      <Facts
+        facts={[
+          [t('Services'), lines(services.map(({ name, image }) => `${name} ${image}`))],
+          [t('Domains'), lines(sites.map(({ url }) => url))],
+          [t('Ports'), lines(ports.map((port) => `${portLabelOf(port)} · ${describePortReach(port)}`))],
+          [t('Data'), lines(replicated.flatMap(({ mounts }) => mounts))],
+          [t('Node'), master],
+          [t('Replica'), slave || t('None')],
+        ]}
+      />
+      {dns.map((each) => (
+        <p key={each.host} class="row">
+          <DnsBadge dns={each} />
+          <small class="multiline">{each.host}</small>
+        </p>
+      ))}
+    </>
+  );
+}
