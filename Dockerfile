@@ -47,7 +47,7 @@ FROM deps AS peer
 COPY --from=package /covey/package ./
 # Volume data passes through short-lived buffers. A small young generation frees them before they
 # trigger a full garbage collection. With a single malloc arena, the memory is released no matter
-# which thread frees it. See docs/design/benchmarks.md.
+# which thread frees it. See bench/README.md.
 ENV MALLOC_ARENA_MAX=1
 # Makes the CLI reject commands that would mistake this image's files for the user's.
 ENV IN_COVEY_IMAGE=1

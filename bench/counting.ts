@@ -1,7 +1,7 @@
 // Measures the CPU time and memory that a node uses to count the requests to its sites. Requires
 // root and Docker.
 // Usage: `npm run bench:counting`
-// docs/design/benchmarks.md explains the table that it prints.
+// bench/README.md explains the table that it prints.
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 // Simulates src/gossip to measure how quickly a change reaches all nodes and how many bytes that
 // needs.
 // Usage: `npm run bench:gossip -- [--nodes 3,50,1000] [--seeds 20]`
-// docs/design/benchmarks.md explains the three tables that it prints.
+// bench/README.md explains the three tables that it prints.
 import { parseArgs } from 'node:util';
 import { measureCosts, measureJoin, measureSpread, type Spread } from './gossip/runs.ts';
 import { costsTable, joinTable, spreadTable } from './gossip/table.ts';

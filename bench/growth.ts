@@ -1,6 +1,6 @@
 // Measures how the work of a peer grows with the cluster. Needs root, Docker, git and btrfs-progs.
 // Usage: `npm run bench:growth -- [--factor N] [--rounds N]`
-// docs/design/benchmarks.md explains the table that it prints.
+// bench/README.md explains the table that it prints.
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { sleepOrThrow } from '../src/lib/sleep.ts';

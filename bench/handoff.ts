@@ -4,7 +4,7 @@
 // Usage: `npm run bench:handoff -- [--size MIB] [--rounds N] [--on disk,tmpfs,images]
 //   [--links loopback,GBIT,...] [--disk DIRECTORY] [--content random|rows] [--files N]
 //   [--snapshots N] [--increments N] [--change KIB]`
-// docs/design/benchmarks.md explains the tables that it prints.
+// bench/README.md explains the tables that it prints.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

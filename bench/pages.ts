@@ -1,6 +1,6 @@
 // Measures whether the web UI stays responsive with a large cluster. Requires Chromium.
 // Usage: `npm run build`, then `npm run bench:pages`
-// docs/design/benchmarks.md explains the table that it prints.
+// bench/README.md explains the table that it prints.
 import puppeteer from 'puppeteer-core';
 import { sleep } from '../src/lib/sleep.ts';
 import { serveUi } from '../src/ui/server.ts';

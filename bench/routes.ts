@@ -3,7 +3,7 @@
 // and Docker.
 // Usage: `npm run bench:routes -- [--apps 10,200,2000] [--samples N]
 //   [--parts changes,loads,usage,hops,throughput,encryption]`
-// docs/design/benchmarks.md explains the tables that it prints.
+// bench/README.md explains the tables that it prints.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Cleanup, createCleanup, stopSignal } from './routes/cleanup.ts';

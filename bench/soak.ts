@@ -2,7 +2,7 @@
 // in the lab. Every second app is created with `covey up` and has a snapshot set of two volumes.
 // Usage: `npm run bench:soak -- [--minutes N] [--apps N] [--idle-seconds N] [--retention PATTERN] [--up]`
 // `--up` also creates the app that is replicated every five seconds with `covey up`.
-// docs/design/benchmarks.md explains the tables that it prints.
+// bench/README.md explains the tables that it prints.
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import * as lab from '../lab/lab.ts';
