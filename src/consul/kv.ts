@@ -5,16 +5,17 @@ import { joinSentences } from '../lib/output-block.ts';
 import { type BlockingQueryOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient, ConsulErrorCause } from './client.ts';
 import { createEmptyWatchDamper } from './empty-watch.ts';
+import {
+  createKvListParser,
+  decodeKvItem,
+  type KvEntry,
+  type KvItem,
+  kvItemSchema,
+  kvItemsSchema,
+  toKvEntry,
+} from './kv-entries.ts';
 
-/** A key and its UTF-8 value. The indexes increase with every write to the cluster. */
-export interface KvEntry {
-  key: string;
-  value: string;
-  modifyIndex: number;
-  createIndex: number;
-  /** The session that holds the key as a lock. */
-  session?: string;
-}
+export type { KvEntry };
 
 interface ReadOptions {
   signal?: AbortSignal | undefined;
@@ -46,7 +47,7 @@ export interface Kv {
    * Yields the entries under `prefix`, immediately and after each change. Changes that arrive
    * faster than the consumer reads are merged, and the same content is never yielded twice in a
    * row. The watch survives the loss of the agent or the leader (see `onError`), returns only when
-   * `signal` aborts, and never throws.
+   * `signal` aborts, and never throws. Successive results share unchanged entries, so do not modify them.
    */
   watch(
     prefix: string,
@@ -62,12 +63,12 @@ export function createKv(consul: ConsulClient, { dampsEmptyWatches = false } = {
   const get: Kv['get'] = async (key, { signal, consistent } = {}) => {
     if (pathSafePrefix(validKey(key)) !== key) {
       const found = await readByTransaction(consul, key, { signal, ...consistencyOptions(consistent) });
-      return found && toEntry({ ...found, Value: Buffer.from(found.Value ?? '', 'base64').toString() });
+      return found && decodeKvItem(found);
     }
     const { body } = await consul.call((o) => kv.get({ ...o, ...consistencyOptions(consistent), key }), {
       signal,
     });
-    return body === undefined ? undefined : toEntry(itemSchema.parse(body));
+    return body === undefined ? undefined : toKvEntry(kvItemSchema.parse(body));
   };
 
   const list: Kv['list'] = async (prefix, { signal, consistent } = {}) => {
@@ -75,7 +76,7 @@ export function createKv(consul: ConsulClient, { dampsEmptyWatches = false } = {
       (o) => kv.get({ ...o, ...consistencyOptions(consistent), key: pathSafePrefix(prefix), recurse: true }),
       { signal },
     );
-    return parseEntries(body, prefix);
+    return withPrefix(kvItemsSchema.parse(body ?? []).map(toKvEntry), prefix);
   };
 
   // Writes use transactions, because only those return the index of the write.
@@ -112,8 +113,12 @@ export function createKv(consul: ConsulClient, { dampsEmptyWatches = false } = {
 
   async function* watch(prefix: string, signal: AbortSignal, callbacks?: WatchCallbacks) {
     let last: KvEntry[] | undefined;
-    const run = (o: BlockingQueryOptions) => kv.get({ ...o, key: pathSafePrefix(prefix), recurse: true });
-    const read = (body: unknown) => parseEntries(body, prefix);
+    // With `raw`, the library returns the response unparsed. Consul ignores it in a recursive read.
+    const run = (o: BlockingQueryOptions) =>
+      kv.get({ ...o, key: pathSafePrefix(prefix), recurse: true, raw: true });
+    const parse = createKvListParser();
+    const read = (body: unknown) =>
+      body === undefined ? [] : withPrefix(parse(bufferSchema.parse(body)), prefix);
     const responses = blockingQuery(consul, run, read, signal, callbacks);
     const damp = createEmptyWatchDamper(() => {
       // No reader ever sees this key, because a transaction is atomic.
@@ -183,20 +188,8 @@ export function sameKvEntries(before: readonly KvEntry[], current: readonly KvEn
   );
 }
 
-function parseEntries(body: unknown, prefix: string): KvEntry[] {
-  if (body === undefined) return [];
-  const items = z.array(itemSchema).parse(body);
-  return items.filter(({ Key }) => Key.startsWith(prefix)).map(toEntry);
-}
-
-function toEntry(item: z.infer<typeof itemSchema>): KvEntry {
-  return {
-    key: item.Key,
-    value: item.Value ?? '',
-    modifyIndex: item.ModifyIndex,
-    createIndex: item.CreateIndex,
-    ...(item.Session === undefined ? {} : { session: item.Session }),
-  };
+function withPrefix(entries: readonly KvEntry[], prefix: string): KvEntry[] {
+  return entries.filter(({ key }) => key.startsWith(prefix));
 }
 
 /**
@@ -223,16 +216,10 @@ type TransactionResult =
 
 export const MAX_TRANSACTION_OPS = 64; // Consul's limit.
 
-const itemSchema = z.object({
-  Key: z.string(),
-  Value: z.string().nullish(),
-  ModifyIndex: z.number(),
-  CreateIndex: z.number(),
-  Session: z.string().optional(),
-});
+const bufferSchema = z.instanceof(Buffer);
 
 const responseSchema = z.object({
-  Results: z.array(z.object({ KV: itemSchema.optional() })).nullish(),
+  Results: z.array(z.object({ KV: kvItemSchema.optional() })).nullish(),
   Errors: z.array(z.object({ OpIndex: z.number(), What: z.string() })).nullish(),
 });
 
@@ -270,7 +257,7 @@ async function readByTransaction(
   consul: ConsulClient,
   key: string,
   { signal, ...query }: ReadOptions,
-): Promise<z.output<typeof itemSchema> | undefined> {
+): Promise<KvItem | undefined> {
   const { Results, Errors } = await send(consul, [{ Verb: 'get', Key: key }], { signal, query });
   const why = Errors?.map(({ What }) => What).join('; ') ?? '';
   if (/doesn't exist/.test(why)) return undefined;
