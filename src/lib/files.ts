@@ -58,8 +58,12 @@ export const isDirectory = (path: string): Promise<boolean> =>
  * Returns the text of a file, or undefined if it does not exist. Errors: `failed`, with the path.
  */
 export async function readIfExists(path: string): Promise<string | undefined> {
+  return (await readBytesIfExists(path))?.toString();
+}
+
+async function readBytesIfExists(path: string): Promise<Buffer | undefined> {
   try {
-    return await readFile(path, 'utf8');
+    return await readFile(path);
   } catch (cause) {
     if (hasCode(cause, 'ENOENT')) return undefined;
     throw new CoveyError('failed', `Cannot read ${path}: ${String(cause)}.`, { cause });
@@ -77,12 +81,14 @@ export async function writeIfChanged(
   text: string,
   { sync = false }: { sync?: boolean } = {},
 ): Promise<boolean> {
-  if ((await readIfExists(path)) === text) return false;
+  // Compare bytes, because a state file with thousands of apps would be a string of megabytes.
+  const bytes = Buffer.from(text);
+  if ((await readBytesIfExists(path))?.equals(bytes)) return false;
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
     await mkdir(dirname(path), { recursive: true });
     // Without `flush`, a file system may persist the rename long before the content.
-    await writeFile(temporary, text, { flush: true });
+    await writeFile(temporary, bytes, { flush: true });
     await rename(temporary, path);
     if (sync) await syncDirectory(dirname(path));
   } catch (cause) {
