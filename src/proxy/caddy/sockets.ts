@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
@@ -128,7 +128,9 @@ export function caddyNotListening(cause?: unknown): CoveyError {
 }
 
 /** Whether the socket accepts connections. */
-function accepts(path: string): Promise<boolean> {
+async function accepts(path: string): Promise<boolean> {
+  // A reload polls for its sockets until Caddy creates them, and a failed connection is expensive.
+  if (!existsSync(path)) return false;
   return new Promise((resolve) => {
     const socket = connect(path, () => {
       socket.destroy();
