@@ -1,3 +1,4 @@
+import { memoizeByObject } from '../lib/memoize.ts';
 import { usesClientAuth } from './definition/sites.ts';
 import { appModelOf } from './model.ts';
 import type { AppRecord } from './record.ts';
@@ -8,17 +9,28 @@ interface App {
 }
 
 /** Returns the hosts of an app's sites, in lower case and without ports. */
-export function siteHosts({ record }: { record: { domains: readonly string[] } }): string[] {
-  const hosts = record.domains.map((domain) => domain.toLowerCase().replace(/:\d+$/, ''));
-  return [...new Set(hosts)].filter((host) => host !== '');
+export function siteHosts({ record }: { record: { domains: readonly string[] } }): readonly string[] {
+  return hostsOf(record.domains);
 }
+
+/** Cached, because the hosts of all apps are needed after each change of a record. */
+const hostsOf = memoizeByObject((domains: readonly string[]): readonly string[] => {
+  const hosts = domains.map((domain) => domain.toLowerCase().replace(/:\d+$/, ''));
+  return [...new Set(hosts)].filter((host) => host !== '');
+});
 
 /** Returns each host that several apps serve, by different paths or schemes, with those apps. */
 export function findSharedHosts<T extends App>(apps: readonly T[]): [host: string, apps: T[]][] {
   const byHost = new Map<string, T[]>();
   for (const app of apps)
-    for (const host of siteHosts(app)) byHost.set(host, [...(byHost.get(host) ?? []), app]);
-  return [...byHost].filter(([, sharing]) => sharing.length > 1);
+    for (const host of siteHosts(app)) {
+      const sharing = byHost.get(host);
+      if (sharing) sharing.push(app);
+      else byHost.set(host, [app]);
+    }
+  const shared: [string, T[]][] = [];
+  for (const entry of byHost) if (entry[1].length > 1) shared.push(entry);
+  return shared;
 }
 
 /**

@@ -46,7 +46,7 @@ const indexes = new WeakMap<readonly ViewedApp[], Index>();
 
 function indexOf(apps: readonly ViewedApp[]): Index {
   const found = indexes.get(apps) ?? {
-    recorded: apps.flatMap((app) => ('record' in app ? [app] : [])),
+    recorded: apps.filter((app) => 'record' in app),
     byName: new Map(apps.map((app) => [app.name, app])),
   };
   indexes.set(apps, found);
@@ -174,10 +174,9 @@ function readHold({ key, value, modifyIndex }: ViewSources['apps'][number]): [st
 
 /** Parses the entries under `app/`. Skips the folder key that Consul's web UI creates. */
 export function readApps(entries: ViewSources['apps'], read = readApp): ViewedApp[] {
-  return entries.flatMap(({ key, value, modifyIndex }) => {
-    const name = key.slice(APP_PREFIX.length);
-    return name ? [read(name, value, modifyIndex)] : [];
-  });
+  return entries
+    .filter(({ key }) => key.length > APP_PREFIX.length)
+    .map(({ key, value, modifyIndex }) => read(key.slice(APP_PREFIX.length), value, modifyIndex));
 }
 
 /**

@@ -31,8 +31,10 @@ interface SharedSite {
  * @param parts of all apps in the cluster; changed in place
  */
 export function addSharedHosts(parts: Parts, view: ClusterView, node: string): void {
+  const shared = findSharedHosts(recordedAppsIn(view));
+  if (shared.length === 0) return;
   const original = new Map(parts.caddy);
-  for (const [host, sharing] of findSharedHosts(recordedAppsIn(view))) {
+  for (const [host, sharing] of shared) {
     const sites = sharing
       .map(({ name }) => original.get(name))
       .flatMap((part) => (part && 'value' in part ? [part.value] : []))

@@ -142,7 +142,12 @@ const describeClash =
  * @throws CoveyError `invalid`, naming both apps or swarm keys
  */
 export function assertNoPartConflicts(parts: ReadonlyMap<string, HaproxyConfigPart>): void {
-  const [clash] = findProxyConflicts([...parts.values()].map(claimant));
+  const all = [...parts.values()];
+  // Apps may share hosts, so without swarm keys only their HAPROXY sections can conflict.
+  const claiming = all.some(isSwarmPart)
+    ? all
+    : all.filter(({ haproxy = {} }) => Object.keys(haproxy).length > 0);
+  const [clash] = findProxyConflicts(claiming.map(claimant));
   if (clash === undefined) return;
   const label = clash.kind === 'bind' ? 'port' : clash.kind;
   const claim = `${label} ${clash.value} is claimed by ${clash.apps.join(' and ')}`;

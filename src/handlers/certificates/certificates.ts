@@ -1,11 +1,12 @@
 import { validSiteHosts } from '../../app/definition/sites.ts';
-import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers } from '../../consul/members.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
@@ -146,11 +147,12 @@ export function outageCertificateJobs(deps: {
 
 /** Returns the hosts of apps by master. A slave already has its apps' certificates on disk. */
 function remoteHostsOf(node: string, view: ClusterView): Map<string, string[]> {
-  const sites = recordedAppsIn(view)
-    .filter(({ record }) => record.master !== node && record.slave !== node)
-    .flatMap(({ name, record }) =>
-      validSiteHosts(name, record).map((host) => ({ master: record.master, host })),
-    );
-  const groups = [...Map.groupBy(sites, ({ master }) => master)];
-  return new Map(groups.map(([master, own]) => [master, own.map(({ host }) => host)]));
+  const remote = recordedAppsIn(view).filter(({ record }) => record.master !== node && record.slave !== node);
+  const groups = Map.groupBy(
+    remote.filter((app) => hostsOf(app).length > 0),
+    ({ record }) => record.master,
+  );
+  return new Map([...groups].map(([master, apps]) => [master, apps.flatMap(hostsOf)]));
 }
+
+const hostsOf = memoizeByObject(({ name, record }: RecordedApp) => validSiteHosts(name, record));

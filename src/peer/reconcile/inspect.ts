@@ -76,7 +76,7 @@ export function appNamesToReconcile({ apps }: ClusterView, { containers }: Local
 export async function buildReconcileSituation(
   deps: ReconcileInspectDeps,
   { view, local, name }: { view: ClusterView; local: LocalAppResources; name: string },
-  loopState: ReconcileLoopState,
+  { isBoot, isCurrent, isDue, inBackOff }: ReconcileLoopState,
 ): Promise<ReconcileSituation> {
   const { node, deployRoot, lease, remembered } = deps;
   const app = appIn(view, name);
@@ -90,7 +90,10 @@ export async function buildReconcileSituation(
     node,
     deployRoot,
     app,
-    ...loopState,
+    isBoot,
+    isCurrent,
+    isDue,
+    inBackOff,
     isDestroyed:
       app === undefined &&
       view.apps.length > 0 &&
@@ -102,7 +105,7 @@ export async function buildReconcileSituation(
     ),
     releaseDirs: local.releaseDirs(name),
     isOut: 'out' in (view.balance?.get(name) ?? {}),
-    hasRelease: !loopState.isCurrent || !recorded || (await deps.releases.isHere(recorded)),
+    hasRelease: !isCurrent || !recorded || (await deps.releases.isHere(recorded)),
     isForbidden: lease.forbids(name),
   };
 }

@@ -14,17 +14,17 @@ export interface PreviewWildcard {
 /** Returns the hosts of previews that are under a wildcard of an app with the same owner. */
 export function previewWildcardsOf(view: Pick<ClusterView, 'apps'>): PreviewWildcard[] {
   const apps = recordedAppsIn(view);
+  const previews = apps.filter(({ record }) => record.trial);
+  if (previews.length === 0) return [];
   const withWildcards = apps.filter(({ record }) => record.domains.some(isWildcardHost));
-  return apps
-    .filter(({ record }) => record.trial)
-    .flatMap((preview) =>
-      siteHosts(preview).flatMap((host) => {
-        const source = withWildcards.find(
-          (app) =>
-            (app.record.owner || '') === (preview.record.owner || '') &&
-            siteHosts(app).some((each) => isUnderWildcard(host, each)),
-        );
-        return source ? [{ preview, host, wildcard: wildcardFor(host), source: source.record.master }] : [];
-      }),
-    );
+  return previews.flatMap((preview) =>
+    siteHosts(preview).flatMap((host) => {
+      const source = withWildcards.find(
+        (app) =>
+          (app.record.owner || '') === (preview.record.owner || '') &&
+          siteHosts(app).some((each) => isUnderWildcard(host, each)),
+      );
+      return source ? [{ preview, host, wildcard: wildcardFor(host), source: source.record.master }] : [];
+    }),
+  );
 }

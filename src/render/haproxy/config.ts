@@ -94,7 +94,7 @@ export function renderHaproxy(input: HaproxyInput): string {
     ...(input.swarm ?? [])
       .toSorted((a, b) => compareCodeUnits(a.key, b.key))
       .map((key) => renderHaproxySwarm(key, settings)),
-  ];
+  ].filter(hasContent);
   const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
   const hasWildcards = [...input.apps, ...(input.swarm ?? [])].some(({ domains }) =>
     domains.some(isWildcardHost),
@@ -127,6 +127,10 @@ export function renderHaproxy(input: HaproxyInput): string {
     ...parts.flatMap((part) => part.sections.map(({ text }) => text)),
   ].join('\n');
 }
+
+/** Most apps have only domains, which are in the map. */
+const hasContent = ({ httpRules, httpsRules, sections, channels = [] }: HaproxyParts): boolean =>
+  httpRules.length + httpsRules.length + sections.length + channels.length > 0;
 
 /**
  * Renders one app's part of a node's haproxy.cfg. In maintenance mode, that is only its hold

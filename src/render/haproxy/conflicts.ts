@@ -36,7 +36,7 @@ export interface ProxyConflict {
  * conflicts with itself.
  */
 export function findProxyConflicts(claimants: readonly ProxyClaimant[]): ProxyConflict[] {
-  const swarm = new Set(claimants.flatMap((claimant) => (claimant.swarm ? [claimant.name] : [])));
+  const swarm = new Set(claimants.filter((claimant) => claimant.swarm).map(({ name }) => name));
   const owners = new Map<string, Set<string>>();
   for (const claimant of claimants) {
     for (const { kind, value } of claimsOf(claimant, swarm.size > 0)) {

@@ -117,7 +117,7 @@ export function renderDomainMap<App extends RoutedApp>(input: {
     for (const host of hostsOfDomains(`swarm/${swarm.key}`, swarm.domains))
       if (!map.has(host)) map.set(host, swarmBackend);
   }
-  const entries = [...map].sort(([a], [b]) => compareCodeUnits(a, b));
+  const entries = [...map].sort((a, b) => compareCodeUnits(a[0], b[0]));
   return {
     entries,
     owners,

@@ -42,7 +42,9 @@ export const sharedHostName = (host: string): string => `shared/${shortHash(host
  * form of a balanced app. A host is omitted if its apps are all balanced over the same nodes.
  */
 export function entryNodesOf(apps: readonly SharingApp[]): Map<string, BalancedApp> {
-  const shares = apps.flatMap((app) => (app.sharedHosts ?? []).map((share) => ({ ...share, app })));
+  const shares = apps
+    .filter(({ sharedHosts }) => sharedHosts)
+    .flatMap((app) => (app.sharedHosts ?? []).map((share) => ({ ...share, app })));
   const entries = new Map<string, BalancedApp>();
   for (const [host, unordered] of Map.groupBy(shares, ({ host }) => host)) {
     const sharing = unordered.toSorted((a, b) => a.rank - b.rank);

@@ -115,6 +115,19 @@ describe('watch', () => {
     await done;
   });
 
+  it('reuses the entries that have not changed', async () => {
+    const stop = new AbortController();
+    for (const name of ['a', 'b', 'c']) await kv.put(`reuse/${name}`, name);
+    const seen: KvEntry[][] = [];
+    for await (const { entries } of kv.watch('reuse/', stop.signal)) {
+      if (seen.push(entries) === 1) await kv.put('reuse/b', 'é');
+      else stop.abort();
+    }
+    const [before = [], after = []] = seen;
+    expect(after).toEqual(await kv.list('reuse/'));
+    expect(values(after.filter((entry) => before.includes(entry)))).toBe('a,c');
+  });
+
   it('does not yield for changes to other keys', async () => {
     const stop = new AbortController();
     let count = 0;

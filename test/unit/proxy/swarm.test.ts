@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
-import type { PartOrError } from '../../../src/proxy/quarantine.ts';
+import { type PartOrError, partsOrLastGood } from '../../../src/proxy/quarantine.ts';
 import {
+  assertNoPartConflicts,
   type HaproxyConfigPart,
   resolveSwarmKeys,
   withoutConflictingKeys,
@@ -157,5 +158,29 @@ describe('swarm keys', () => {
       'swarm/k': 'swarm/k claims domain a.example.com, which is already used by foo.',
     });
     expect(faults(input, [[name, { error: 'broken' }]])).toEqual({});
+  });
+});
+
+describe('assertNoPartConflicts', () => {
+  const partsOf = (...apps: ReturnType<typeof app>[]) =>
+    partsOrLastGood<HaproxyConfigPart>(new Map(apps), new Map());
+  const site = (name: string) => app(name, { domains: ['shared.example'] });
+
+  it('accepts apps that share a host', () => {
+    expect(() => assertNoPartConflicts(partsOf(site('a'), site('b')))).not.toThrow();
+  });
+
+  it('rejects apps that bind the same port', () => {
+    const parts = partsOf(
+      site('a'),
+      app('b', { haproxy: tcp('b', 2222) }),
+      app('c', { haproxy: tcp('c', 2222) }),
+    );
+    expect(() => assertNoPartConflicts(parts)).toThrow('port 2222 is claimed by b and c');
+  });
+
+  it('rejects a swarm key with the host of an app that has no HAPROXY', () => {
+    const parts = partsOf(site('a')).set('swarm/k', { key: 'k', domains: ['shared.example'] });
+    expect(() => assertNoPartConflicts(parts)).toThrow('shared.example is claimed by a and swarm/k');
   });
 });
