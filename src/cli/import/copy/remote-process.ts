@@ -1,4 +1,4 @@
-import { PassThrough } from 'node:stream';
+import { readInBatches } from '../../../lib/batch-stream.ts';
 import { abortError, lastLines } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { withOutput } from '../../../lib/output-block.ts';
@@ -14,9 +14,7 @@ const SSH_FAILURE_STATUS = 255;
 
 /** Returns a process's output with backpressure. execa discards output that is not read at once. */
 export function holdOutput(process: RemoteProcess): AsyncIterable<Buffer> {
-  const output = new PassThrough({ highWaterMark: 256 * 1024 });
-  process.stdout.once('close', () => output.end());
-  return process.stdout.pipe(output);
+  return readInBatches(process.stdout);
 }
 
 export async function waitForRemoteExit(process: RemoteProcess): Promise<RemoteExit> {

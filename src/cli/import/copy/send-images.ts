@@ -8,7 +8,7 @@ import type { PeerConnection } from '../../../rpc/connection.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import type { RemoteHost } from '../remote.ts';
 import { checkCopyTools } from './host-tools.ts';
-import { remoteFailure, waitForRemoteExit } from './remote-process.ts';
+import { holdOutput, remoteFailure, waitForRemoteExit } from './remote-process.ts';
 
 interface ImageSending {
   host: RemoteHost;
@@ -77,7 +77,7 @@ async function sendImage(
     await unlessAborted(needed.promise, ended);
     const save = host.spawn(['docker', 'save', '--', `${start.id}`], { signal: ended });
     save.stdin.end();
-    for await (const data of save.stdout) {
+    for await (const data of holdOutput(save)) {
       onTransfer(data.length);
       yield { data };
     }
