@@ -28,18 +28,20 @@ export function filesFeature(
   const archives = createContainerArchives(config.docker.socket);
   const withLock = createCopyLock({ engine, fences, turns, stopping: signal });
   const deps = { node, kv, deployRoot, logger, docker, compose, store, archives, staging };
+  const nodeCopyIn = nodeCopyInHandler({ ...deps, mounts, withLock, freeQuota, purger });
+  const nodeCopyOut = nodeCopyOutHandler(deps);
   return {
     rules: FILE_ACCESS_RULES,
     handlers: {
       Cluster: {
         Files: filesHandler({ ...cluster, backups: catalog }),
-        CopyIn: copyInHandler(cluster),
-        CopyOut: copyOutHandler(cluster),
+        CopyIn: copyInHandler(cluster, nodeCopyIn),
+        CopyOut: copyOutHandler(cluster, nodeCopyOut),
       },
       Peer: {
         VolumeFiles: volumeFilesHandler({ ...deps, readPath: readVolumePath, view: watched.view.get }),
-        NodeCopyIn: nodeCopyInHandler({ ...deps, mounts, withLock, freeQuota, purger }),
-        NodeCopyOut: nodeCopyOutHandler(deps),
+        NodeCopyIn: nodeCopyIn,
+        NodeCopyOut: nodeCopyOut,
       },
     },
     tasks: { 'cleanup of interrupted copies': () => staging.removeLeftovers() },

@@ -14,7 +14,14 @@ import { ifExists } from '../../../../../src/lib/files.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 import { store } from '../../../../support/store-fixture.ts';
 import { logger } from '../../../peer/support.ts';
-import { app, cleanup, engineOf, fakeMembers, startNodes } from '../../containers/app-nodes.ts';
+import {
+  app,
+  cleanup,
+  engineOf,
+  fakeMembers,
+  type NodeName,
+  startNodes,
+} from '../../containers/app-nodes.ts';
 
 export const VOLUME = 'shop_data';
 
@@ -32,8 +39,8 @@ const MODEL = {
   volumes: { data: { name: VOLUME } },
 };
 
-/** Starts two peers with the app on node2. The returned functions call node1, as the CLI does. */
-export async function startCopyCluster(overrides: Partial<UploadDeps> = {}) {
+/** Starts two peers with the app on node2. The returned functions call the node `via`, as the CLI does. */
+export async function startCopyCluster(overrides: Partial<UploadDeps> = {}, via: NodeName = 'node1') {
   const kv = fakeKv();
   async function setRecord(fields: object): Promise<void> {
     const record = { repo_url: 'r', branch: 'b', master: 'node2', volumes: [VOLUME], ...fields };
@@ -44,7 +51,7 @@ export async function startCopyCluster(overrides: Partial<UploadDeps> = {}) {
   const local = await mkdtemp(join(tmpdir(), 'covey-cp-'));
   cleanup.add(() => rm(local, { recursive: true }));
 
-  const { node1: connection } = await startNodes((node, peer) => {
+  const { [via]: connection } = await startNodes((node, peer) => {
     const deps: UploadDeps = {
       node,
       kv,
@@ -61,10 +68,15 @@ export async function startCopyCluster(overrides: Partial<UploadDeps> = {}) {
       freeQuota: async () => undefined,
       ...overrides,
     };
-    const cluster = { kv, peer, members: fakeMembers() };
+    const otherPeer: typeof peer = (name) => {
+      if (name === node) throw new Error(`${node} has called itself through gRPC.`);
+      return peer(name);
+    };
+    const cluster = { node, kv, peer: otherPeer, members: fakeMembers() };
+    const [NodeCopyIn, NodeCopyOut] = [nodeCopyInHandler(deps), nodeCopyOutHandler(deps)];
     return {
-      Cluster: { CopyIn: copyInHandler(cluster), CopyOut: copyOutHandler(cluster) },
-      Peer: { NodeCopyIn: nodeCopyInHandler(deps), NodeCopyOut: nodeCopyOutHandler(deps) },
+      Cluster: { CopyIn: copyInHandler(cluster, NodeCopyIn), CopyOut: copyOutHandler(cluster, NodeCopyOut) },
+      Peer: { NodeCopyIn, NodeCopyOut },
     };
   });
 

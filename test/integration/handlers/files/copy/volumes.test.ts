@@ -23,9 +23,12 @@ import { startCopyCluster, VOLUME } from './copy-nodes.ts';
 useStore();
 useNodes();
 
-describe('a replicated volume of a service without containers', () => {
+describe.each(['node1', 'node2'] as const)('a replicated volume without containers, through %s', (via) => {
+  const startCluster = (overrides: Parameters<typeof startCopyCluster>[0] = {}) =>
+    startCopyCluster(overrides, via);
+
   test('a tree is unchanged after an upload and a download', async () => {
-    const { local, volume, upload, download, staged, history } = await startCopyCluster();
+    const { local, volume, upload, download, staged, history } = await startCluster();
     const longPath = `${'d'.repeat(255)}/${'f'.repeat(255)}`;
     const files = { 'run.sh': 'x'.repeat(300_000), [longPath]: 'long', '-a b\n"é*': 'odd', empty: '' };
     await writeFiles(`${local}/theme`, files);
@@ -61,7 +64,7 @@ describe('a replicated volume of a service without containers', () => {
 
   test('a replaced file is in the snapshot and retains its owner, unless an option sets one', async () => {
     const swept: unknown[] = [];
-    const { local, volume, upload } = await startCopyCluster({
+    const { local, volume, upload } = await startCluster({
       purger: { sweep: async (options) => void swept.push(options.volume) },
     });
     await writeFiles(volume, { a: 'old', other: 'stays' });
@@ -81,7 +84,7 @@ describe('a replicated volume of a service without containers', () => {
   });
 
   test('links never lead outside the destination, on either side', async () => {
-    const { local, volume, upload, download, warnings } = await startCopyCluster();
+    const { local, volume, upload, download, warnings } = await startCluster();
     await writeFiles(local, { 'outside/a': 'private', 'source/a': 'new', 'source/dir/a': 'new' });
     await symlink(`${local}/outside`, `${volume}/dir`);
     await symlink(`${local}/outside/a`, `${volume}/a`);
@@ -106,7 +109,7 @@ describe('a replicated volume of a service without containers', () => {
   });
 
   test('an unusable path is rejected, and nothing changes', async () => {
-    const { local, volume, upload, download, setRecord } = await startCopyCluster();
+    const { local, volume, upload, download, setRecord } = await startCluster();
     await writeFiles(local, { a: 'a', 'dir/cache/a': 'a' });
     for (const [from, to, code, text] of [
       ['missing', '/data', 'not-found', 'missing'],
@@ -127,7 +130,7 @@ describe('a replicated volume of a service without containers', () => {
   });
 
   test('a copy that exceeds a disk or the quota changes nothing', async () => {
-    const cluster = await startCopyCluster({ freeQuota: async () => 100_000 });
+    const cluster = await startCluster({ freeQuota: async () => 100_000 });
     const { local, volume, upload, download, connection } = cluster;
     await writeFiles(local, { huge: '', large: 'x'.repeat(200_000) });
     await truncate(`${local}/huge`, 1024 ** 4);
@@ -151,8 +154,7 @@ describe('a replicated volume of a service without containers', () => {
   });
 
   test('a copy that is interrupted, or during which the app moves, changes nothing', async () => {
-    const { local, volume, upload, download, reporter, staged, setRecord, history } =
-      await startCopyCluster();
+    const { local, volume, upload, download, reporter, staged, setRecord, history } = await startCluster();
     await writeFiles(volume, { a: 'good' });
     await writeFiles(local, { a: 'x'.repeat(3 * COPY_CHUNK_BYTES) });
     const afterFirstChunk = (action: () => Promise<unknown>) => {
