@@ -5,6 +5,7 @@ import protobuf from 'protobufjs';
 import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { PeerDefinition } from '../generated/covey/v1/Peer.ts';
 import { encodeFileDescriptors } from './descriptors.ts';
+import { createTransferGc } from './transfer-gc.ts';
 
 const FILES = ['covey/v1/cluster.proto', 'covey/v1/peer.proto', 'grpc/health/v1/health.proto'];
 const PROTO_DIRECTORY = fileURLToPath(new URL('../../proto/', import.meta.url));
@@ -26,10 +27,19 @@ function loadProtoFiles(options: { keepCase: boolean }): protobuf.Root {
 
 const loaded = loadProtoFiles({ keepCase: false });
 
+const countForGc = createTransferGc();
+
 function codecOf(type: protobuf.Type) {
   return {
-    serialize: (message: object) => type.encode(type.fromObject(message)).finish() as Buffer,
-    deserialize: (bytes: Buffer) => type.toObject(type.decode(bytes), CONVERSION),
+    serialize: (message: object) => {
+      const writer = type.encode(type.fromObject(message));
+      countForGc(writer.len);
+      return writer.finish() as Buffer;
+    },
+    deserialize: (bytes: Buffer) => {
+      countForGc(bytes.length);
+      return type.toObject(type.decode(bytes), CONVERSION);
+    },
   };
 }
 
