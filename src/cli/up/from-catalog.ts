@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { unstoredFilesOf } from '../../app/catalog/assemble.ts';
 import { changeSettings, settingsOfReply } from '../../app/settings/change.ts';
 import { domainVariableOf } from '../../app/settings/domain.ts';
 import { appNameFrom } from '../../app/settings/name.ts';
@@ -89,6 +90,10 @@ function printTemplate(session: CliSession, template: TemplateReply, variables: 
     return;
   }
   printNote(session, templateLines(template, variables).join('\n'));
+  for (const file of unstoredFilesOf(template.files)) {
+    const warning = `warning: If the app edits ${file}, the edit is lost when its container is replaced.`;
+    printNote(session, sanitizeLine(warning));
+  }
   const { change } = template;
   if (!change) return;
   printNote(session, change.isChanged ? '\nThe template has changed:' : '\nThe template has not changed.');

@@ -170,6 +170,11 @@ it.each([
   expect(exitCode).not.toBe(0);
 });
 
+it('warns that edits to a mounted file with a password are not stored', async () => {
+  const { stdout, stderr } = await covey(['up', 'catalog:reader', '--yes', ...(await startPeer())]);
+  expect(stdout + stderr).toContain('warning: If the app edits web:/etc/login.txt, the edit is lost');
+});
+
 it('asks on a terminal which catalog is meant, and whether to allow access to the node', async () => {
   const peer = await startPeer();
   const exported = await coveyOnTerminal(['catalog', 'export', 'album', join(root, 'chosen'), ...peer], {
