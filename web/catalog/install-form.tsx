@@ -88,6 +88,7 @@ function Form({ id, template }: { id: string; template: TemplateReply }) {
           />
           <QuestionFields questions={template} {...form} />
           <FixedPasswords template={template} {...form} />
+          <UnstoredFiles files={template.unstoredFiles} />
           <Collapsible title={t('Name of the app: {}', name)}>
             {() => (
               <TextField
@@ -128,6 +129,16 @@ function FixedPasswords({
     </Alert>
   );
 }
+
+const UnstoredFiles = ({ files }: { files: readonly string[] }) =>
+  files.length > 0 && (
+    <Alert
+      tone="warn"
+      title={t('If the app edits these files, the edits are lost when its container is replaced.')}
+    >
+      <p class="multiline">{files.join(', ')}</p>
+    </Alert>
+  );
 
 /** Shows the plan of the installation, and starts it. */
 function Review({ app, call }: { app: string; call: OperationCall }) {

@@ -9,7 +9,6 @@ import {
   type ComposeDocument,
   isVolumeName,
   itemsOf,
-  parseComposeDocument,
   parseMount,
   splitAtColons,
   type WrittenMount,
@@ -21,7 +20,6 @@ import {
   type TemplateFile,
   type TemplateProject,
   templateError,
-  textOfFile,
 } from './template.ts';
 
 /** A site of a template. `host` is an expression, and `path` is empty for the whole host. */
@@ -40,8 +38,6 @@ export interface ProjectParts {
   contents: ReadonlyMap<string, string>;
   generated: readonly GeneratedVariable[];
 }
-
-const COMPOSE_FILE = 'compose.yaml';
 
 /** No template can then write a file that covey or compose would read, such as update.sh or .env. */
 const FILES_DIRECTORY = './files';
@@ -105,7 +101,7 @@ export function assembleProject({ document, sites, contents, generated }: Projec
     .filter(([path]) => !configs.paths.has(path))
     .map(([path, content]) => textFile(path.slice('./'.length), unescapeText(content)));
   return {
-    files: [textFile(COMPOSE_FILE, dump(compose, { lineWidth: -1 })), ...files],
+    files: [textFile('compose.yaml', dump(compose, { lineWidth: -1 })), ...files],
     generated: generated.filter(({ name }) => used.has(name)),
   };
 }
@@ -221,16 +217,4 @@ function mountContentsAsConfigs(services: readonly JsonObject[], contents: Reado
     if (configs.length > 0) service.configs = configs;
   }
   return { declared: Object.fromEntries(declared), paths };
-}
-
-/** Returns `SERVICE:PATH` for each file that compose writes into a container, where no volume stores it. */
-export function unstoredFilesOf(files: readonly TemplateFile[]): string[] {
-  const text = textOfFile(files, COMPOSE_FILE);
-  if (text === undefined) return [];
-  const { services, configs } = parseComposeDocument(COMPOSE_FILE, text);
-  return Object.entries(services).flatMap(([name, service]) =>
-    objectsIn(itemsOf(service.configs))
-      .filter(({ source }) => 'content' in asObject(asObject(configs)[String(source)]))
-      .map(({ source, target = `/${source}` }) => `${name}:${target}`),
-  );
 }

@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { unstoredFilesOf } from '../../app/catalog/assemble.ts';
 import { changeSettings, settingsOfReply } from '../../app/settings/change.ts';
 import { domainVariableOf } from '../../app/settings/domain.ts';
 import { appNameFrom } from '../../app/settings/name.ts';
@@ -90,7 +89,7 @@ function printTemplate(session: CliSession, template: TemplateReply, variables: 
     return;
   }
   printNote(session, templateLines(template, variables).join('\n'));
-  for (const file of unstoredFilesOf(template.files)) {
+  for (const file of template.unstoredFiles) {
     const warning = `warning: If the app edits ${file}, the edit is lost when its container is replaced.`;
     printNote(session, sanitizeLine(warning));
   }
