@@ -104,6 +104,7 @@ export const WARNING_REASONS = {
     'rehearsal-on-master',
     'rehearsal-lacks-data',
     'rehearsal-exceeds-hold',
+    'rehearsal-skipped',
     'build-skipped',
     'image-not-updated',
     'images-rebuilt',

@@ -4,8 +4,10 @@ import { domainVariableOf } from '../../app/settings/domain.ts';
 import { appNameFrom } from '../../app/settings/name.ts';
 import type { TemplateReply__Output as TemplateReply } from '../../generated/covey/v1/TemplateReply.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { templateIdOf } from '../../lib/catalog.ts';
+import { CATALOG_PREFIX, templateIdOf } from '../../lib/catalog.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { uploadObjects } from '../../rpc/push-call.ts';
 import { packMissingObjects } from '../../workflows/git-objects.ts';
@@ -21,7 +23,7 @@ import { assertCanConfirm } from '../operate.ts';
 import { printJson, printVerbatim, sanitizeLine, sanitizeText } from '../output.ts';
 import { askYesOrNo, type Prompt, terminalPrompt } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
-import { deployWithSettings, printNote } from './deploy.ts';
+import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
 import { routeAndPathChangesOf } from './request.ts';
 import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
@@ -55,6 +57,9 @@ export async function upFromCatalog(command: Command, templateName: string, flag
       createOnly: stored === undefined,
     };
     printTemplate(session, template, variableNamesOf(flagged, target));
+    const skippingFlag = flagThatSkipsRehearsal(flags);
+    if (template.change?.isChanged && skippingFlag && flags.rehearse === undefined)
+      printLocalWarnings(session, target.name, [skippedRehearsalWarning(skippingFlag, template, target)]);
     if (stored === undefined) assertCanConfirm(flags);
     else if (!template.change && !(await confirmOtherSource(session, target, flags))) return;
     if (!flags.plan && !(await confirmHostAccess(session, template, { ...flags, prompt }))) return;
@@ -62,11 +67,25 @@ export async function upFromCatalog(command: Command, templateName: string, flag
     const answered = await withInputs(session, withDomain, { template, target, prompt });
     const { upload, request } = prepareTemplateUpload(template, answered, stored);
     await uploadObjects(session, upload, (known) => packMissingObjects(upload, known));
-    const isUpgrade = template.change?.isChanged && !flags.plan && !flags.update && flags.start !== false;
+    const isUpgrade = template.change?.isChanged && !flags.plan && !skippingFlag;
     const rehearse = flags.rehearse ?? Boolean(isUpgrade);
     const isDeployed = await deployWithSettings(session, request, { ...flags, rehearse, stored });
     if (isDeployed || (flags.plan && stored))
       for (const line of loginLines(template, target.name)) printNote(session, line);
+  });
+}
+
+/** Returns the flag whose effect a rehearsal cannot test, if there is one. */
+function flagThatSkipsRehearsal({ update, start }: UpFlags): string | undefined {
+  if (update) return '--update';
+  return start === false ? '--no-start' : undefined;
+}
+
+function skippedRehearsalWarning(flag: string, { entry }: TemplateReply, { name }: UpTarget): Problem {
+  const command = `covey up ${CATALOG_PREFIX}${entry ? templateIdOf(entry) : 'NAME'} --name ${name}`;
+  return createWarning('rehearsal-skipped', {
+    message: `\`${flag}\` skips the rehearsal, so the changed template is deployed untested.`,
+    fix: `To test it on a copy of the data first, run \`${command}\`.`,
   });
 }
 

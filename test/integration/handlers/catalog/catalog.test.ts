@@ -175,6 +175,42 @@ it('warns that edits to a mounted file with a password are not stored', async ()
   expect(stdout + stderr).toContain('warning: If the app edits web:/etc/login.txt, the edit is lost');
 });
 
+describe('the upgrade of a changed template', () => {
+  const WARNING =
+    /warning: `(--[a-z-]+)` skips the rehearsal.*fix: .*`covey .*up catalog:one\/album --name photos`/s;
+
+  /** Returns the output of `covey up` for an app from the template. The peer rejects the upload. */
+  async function upgrade(flags: string[], isChanged = true): Promise<string> {
+    const { handlers } = startCatalogs();
+    const peer = await startFakePeer({
+      Apps: async () => ({ apps: [{ name: 'photos' }] }),
+      Settings: async () => ({ hasSettings: true }),
+      Template: async (request, call) => ({
+        ...(await handlers.Template({ ...request, app: '' }, call)),
+        change: { isChanged },
+      }),
+    });
+    const { stdout } = await covey([
+      'up',
+      'catalog:one/album',
+      '--name',
+      'photos',
+      ...flags,
+      ...peerArgs(peer),
+    ]);
+    expect(stdout).toMatch(/The template has (not )?changed/);
+    return stdout;
+  }
+
+  it.each(['--update', '--no-start'])('warns that %s skips the rehearsal', async (flag) => {
+    expect(WARNING.exec(await upgrade([flag]))?.[1]).toBe(flag);
+  });
+
+  it('has no warning if it is rehearsed, or if nothing has changed', async () => {
+    expect((await upgrade([])) + (await upgrade(['--update'], false))).not.toContain('skips the rehearsal');
+  });
+});
+
 it('asks on a terminal which catalog is meant, and whether to allow access to the node', async () => {
   const peer = await startPeer();
   const exported = await coveyOnTerminal(['catalog', 'export', 'album', join(root, 'chosen'), ...peer], {
