@@ -22,12 +22,16 @@ export interface LoadedCatalog {
   checkedAt: number;
 }
 
+interface LoadOptions {
+  only?: readonly string[] | undefined;
+  refresh?: boolean;
+}
+
 export interface Catalogs {
   /** Returns the catalogs that are turned on, or those of them that `only` names. */
-  load(
-    options: { only?: readonly string[] | undefined; refresh?: boolean },
-    signal: AbortSignal,
-  ): Promise<LoadedCatalog[]>;
+  load(options: LoadOptions, signal: AbortSignal): Promise<LoadedCatalog[]>;
+  /** Like `load`, but returns a promise for each catalog's name, so that a slow catalog delays no other. */
+  startLoading(options: LoadOptions, signal: AbortSignal): Promise<Map<string, Promise<LoadedCatalog>>>;
   /** Converts a template of any commit. Errors: `unavailable`, `not-found`, `invalid`. */
   convert(
     catalog: LoadedCatalog,
@@ -95,16 +99,22 @@ export function createCatalogs(deps: {
     return catalog;
   }
 
-  return {
-    async load({ only, refresh = false }, signal) {
-      const all = await loadConfigured(signal);
-      for (const name of loaded.keys()) if (!all.some((each) => each.name === name)) loaded.delete(name);
-      await copies.retain(all.map(({ address }) => address.repo));
-      const notBefore = Date.now() - (refresh ? 0 : MAX_AGE_MS);
-      const updates = all
+  const startLoading: Catalogs['startLoading'] = async ({ only, refresh = false }, signal) => {
+    const all = await loadConfigured(signal);
+    for (const name of loaded.keys()) if (!all.some((each) => each.name === name)) loaded.delete(name);
+    await copies.retain(all.map(({ address }) => address.repo));
+    const notBefore = Date.now() - (refresh ? 0 : MAX_AGE_MS);
+    return new Map(
+      all
         .filter(({ name }) => only?.includes(name) ?? true)
-        .map((each) => lockRepository(each.address.repo, () => update(each, notBefore)));
-      return unlessAborted(Promise.all(updates), signal);
+        .map((each) => [each.name, lockRepository(each.address.repo, () => update(each, notBefore))]),
+    );
+  };
+
+  return {
+    startLoading,
+    async load(options, signal) {
+      return unlessAborted(Promise.all((await startLoading(options, signal)).values()), signal);
     },
     async convert({ address, commit: current }, { name, commit }, signal) {
       if (commit !== current)

@@ -7,6 +7,7 @@ import type { TemplateChange } from '../../generated/covey/v1/TemplateChange.ts'
 import { templateIdOf } from '../../lib/catalog.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { unlessAborted } from '../../lib/unless-aborted.ts';
 import { commitOfTemplateFiles } from '../../workflows/template-install.ts';
 import type { FindChangedTemplates } from '../images/index.ts';
 import type { ConvertedTemplate } from './catalog-commit.ts';
@@ -29,15 +30,21 @@ export function installedTemplateOf({ settings, trial }: AppRecord): InstalledTe
 }
 
 /** The returned function loads only the catalogs from which these apps were installed. */
-export function createChangedTemplateFinder(catalogs: Pick<Catalogs, 'load'>): FindChangedTemplates {
+export function createChangedTemplateFinder(catalogs: Pick<Catalogs, 'startLoading'>): FindChangedTemplates {
   return async (apps, { signal, withinMs }) => {
-    const checks = apps.map(async ({ name: app, record }): Promise<ChangedTemplate[]> => {
+    const installations = apps.flatMap(({ name: app, record }) => {
       const installed = installedTemplateOf(record);
-      if (installed === undefined) return [];
+      return installed ? [{ app, installed }] : [];
+    });
+    if (installations.length === 0) return [];
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(withinMs)]);
+    const only = installations.map(({ installed }) => installed.catalog);
+    const loading = catalogs.startLoading({ only, refresh: true }, deadline);
+    const checks = installations.map(async ({ app, installed }): Promise<ChangedTemplate[]> => {
       const change = { app, template: templateIdOf(installed) };
       try {
-        const deadline = AbortSignal.any([signal, AbortSignal.timeout(withinMs)]);
-        const loaded = await catalogs.load({ only: [installed.catalog], refresh: true }, deadline);
+        const pending = (await loading).get(installed.catalog);
+        const loaded = pending ? [await unlessAborted(pending, deadline)] : [];
         const { catalog, template } = findTemplate(loaded, installed, undefined);
         if (template.upload !== installed.upload) return [change];
         return catalog.error === '' ? [] : [{ ...change, error: catalog.error }];

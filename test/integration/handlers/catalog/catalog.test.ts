@@ -1,8 +1,10 @@
 // The CLI and the peer's handlers, with real catalogs on a git server on loopback.
+import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm, stat, symlink } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { CLUSTER_SETTINGS_KEY } from '../../../../src/app/keys.ts';
 import { createShallowCopies } from '../../../../src/git/shallow-copies.ts';
@@ -64,12 +66,15 @@ function startCatalogs() {
       values.map(([name, value]) => [`catalog.${name}`, { value, changed: 1, by: 'alice' }]),
     );
   };
+  const keysRead: string[] = [];
   const kv = {
-    get: async (key: string) =>
-      key === CLUSTER_SETTINGS_KEY ? { key, value: JSON.stringify(stored()) } : undefined,
+    async get(key: string) {
+      keysRead.push(key);
+      return key === CLUSTER_SETTINGS_KEY ? { key, value: JSON.stringify(stored()) } : undefined;
+    },
   };
   const catalogs = createCatalogs({ kv, copies: createShallowCopies(state, {}), signal });
-  return { catalogs, handlers: catalogHandlers({ kv, catalogs }) };
+  return { catalogs, keysRead, handlers: catalogHandlers({ kv, catalogs }) };
 }
 
 const asOperator = { signal, caller: { name: 'alice' } };
@@ -316,6 +321,44 @@ it('reports a changed template with its difference, even on a node that never ha
   expect(await changeSince('0'.repeat(40))).toMatchObject({
     problem: expect.stringContaining('Cannot read'),
     newHostAccess: { length: 1 },
+  });
+});
+
+describe('the search for changed templates', () => {
+  const installed = (name: string, catalog: string) => {
+    const source = { kind: 'upload', commit: 'a'.repeat(40), template: { catalog, name: 'album' } };
+    return { name, record: { settings: { source } } };
+  };
+
+  it('reads the settings once for all apps', async () => {
+    const { catalogs, keysRead } = startCatalogs();
+    const apps = [
+      installed('a', 'one'),
+      installed('b', 'one'),
+      installed('c', 'two'),
+      installed('d', 'gone'),
+    ];
+    expect(await createChangedTemplateFinder(catalogs)(apps, { signal, withinMs: 60_000 })).toEqual([
+      { app: 'a', template: 'one/album' },
+      { app: 'b', template: 'one/album' },
+      { app: 'c', template: 'two/album' },
+      { app: 'd', template: 'gone/album', error: 'The cluster has no catalog gone.' },
+    ]);
+    expect(keysRead).toEqual([CLUSTER_SETTINGS_KEY]);
+  });
+
+  it('reports the apps of the other catalogs if one catalog hangs', async () => {
+    const hanging = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => hanging.close().closeAllConnections());
+    await once(hanging, 'listening');
+    settings.slow = `http://127.0.0.1:${Object(hanging.address()).port}/catalog.git`;
+    const { catalogs } = startCatalogs();
+    await catalogs.load({ only: ['two'] }, signal);
+    const apps = [installed('a', 'slow'), installed('b', 'two')];
+    expect(await createChangedTemplateFinder(catalogs)(apps, { signal, withinMs: 3_000 })).toEqual([
+      { app: 'a', template: 'slow/album', error: expect.any(String) },
+      { app: 'b', template: 'two/album' },
+    ]);
   });
 });
 
