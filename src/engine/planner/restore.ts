@@ -4,6 +4,7 @@ import { assertNotImporting, staysStoppedWarnings } from '../../app/stopped.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import { BEFORE_RESTORE_LABEL, BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
@@ -13,6 +14,8 @@ import type { SnapshotChoice } from './snapshot-choice.ts';
 
 export interface RestoreInput extends VolumePlanInput {
   choices: readonly SnapshotChoice[];
+  /** True if the user has named neither a time nor snapshots. */
+  usesNewest?: boolean;
   /** Names of the live members. */
   live: readonly string[];
   /** Warnings from the caller's own checks. The plan lists them after the planner's. */
@@ -56,10 +59,10 @@ export function restoreWarnings(
   steps: PlanBuilder,
   label = BEFORE_RESTORE_LABEL,
 ): Problem[] {
-  const { existing, choices, live, survey, now } = input;
+  const { existing, choices, live, survey } = input;
   return [
     ...staysStoppedWarnings(existing),
-    ...choices.map((choice) => volumeRestoredWarning(choice, now)),
+    ...choices.map((choice) => chosenSnapshotWarning(choice, input)),
     safetySnapshotWarning(existing.name, label),
     ...outdatedReplicaWarnings({ record: existing.record, choices, live }),
     ...slowStopWarnings(steps.list, survey),
@@ -84,7 +87,7 @@ export function planRestoreToVolume(input: RestoreInput & { choice: SnapshotChoi
     operation: 'restore',
     steps: steps.list,
     warnings: [
-      volumeRestoredWarning({ ...choice, volume: to }, input.now),
+      chosenSnapshotWarning({ ...choice, volume: to }, input),
       ...(exists
         ? [
             createWarning('safety-snapshot', {
@@ -216,6 +219,18 @@ export function volumeRestoredWarning({ volume, snapshot }: SnapshotChoice, now:
     subject: snapshot.name,
     message: `Volume ${volume} is restored from snapshot ${snapshot.name}, which is ${age}.`,
   });
+}
+
+/** The newest snapshot may be only seconds old, so a user who has not chosen it learns how to choose another. */
+function chosenSnapshotWarning(choice: SnapshotChoice, { usesNewest, existing, now }: RestoreInput): Problem {
+  const warning = volumeRestoredWarning(choice, now);
+  if (!usesNewest) return warning;
+  const origin = isReplicationSnapshot(choice.snapshot) ? ', and covey took it automatically' : '';
+  return {
+    ...warning,
+    message: `${warning.message} It is the newest snapshot${origin}.`,
+    fix: `A snapshot from after a mistake contains that mistake. To choose an earlier one, run \`covey snapshot list ${existing.name}\`, and restore with \`--at TIME\` or \`--snapshot NAME\`.`,
+  };
 }
 
 export const safetySnapshotWarning = (app: string, label: string): Problem =>

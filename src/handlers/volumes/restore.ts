@@ -52,7 +52,8 @@ async function planRestoreRequest(
   if (to !== '') assertVolumeNameUnused(to, found.records);
   const now = Date.now();
   const { choices, warnings } = await findSnapshots(deps, request, found, now);
-  return planChosenRestore(to, { ...found, choices, warnings, now });
+  const usesNewest = request.at === '' && request.snapshots.length === 0;
+  return planChosenRestore(to, { ...found, choices, usesNewest, warnings, now });
 }
 
 function planChosenRestore(to: string, input: MasterPlanInput & RestoreInput): Plan {

@@ -49,6 +49,21 @@ describe('a restore', () => {
     expect(await readSnapshot((await newest()) ?? '')).toBe('bad');
   });
 
+  it('explains how to choose an earlier snapshot, unless the request has chosen one', async () => {
+    const { restore } = cluster();
+    const warningOf = async (request: Partial<RestoreRequest__Output>) =>
+      (await restore({ ...request, planOnly: true }))
+        .flatMap(({ plan }) => plan?.warningDetails ?? [])
+        .find(({ reason }) => reason === 'volume-restored');
+    for (const request of [{}, { to: 'rescue' }])
+      expect(await warningOf(request)).toMatchObject({
+        message: expect.stringContaining('old. It is the newest snapshot'),
+        fix: expect.stringContaining(`\`covey snapshot list ${APP}\``),
+      });
+    for (const request of [{ at: '2100-01-01' }, { snapshots: [good] }])
+      expect((await warningOf(request))?.message).toMatch(/ old\.$/);
+  });
+
   it('of an older snapshot makes its data the newest snapshot and sends that to the slave', async () => {
     const later = await store.snapshot(DB);
     const { restore, sent } = cluster();

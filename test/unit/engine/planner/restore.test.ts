@@ -115,6 +115,18 @@ describe('a restore', () => {
     ]);
   });
 
+  it('of the newest snapshots names the automatic ones, and explains how to choose earlier ones', () => {
+    const manual = formatSnapshotName('shop_files', (NOW - 90 * MINUTE_MS) * 1000 - 1);
+    const newest = { choices: [choice(at(12)), choice(manual)], usesNewest: true };
+    const { warnings } = planRestore({ ...planInput(), ...newest, live: ['n1', 'n2'], now: NOW });
+    const fix =
+      'A snapshot from after a mistake contains that mistake. To choose an earlier one, run `covey snapshot list shop_master.ddb14`, and restore with `--at TIME` or `--snapshot NAME`.';
+    expect(warningTexts(warnings).slice(0, 2)).toEqual([
+      `Volume shop_db is restored from snapshot ${at(12)}, which is 12 min old. It is the newest snapshot, and covey took it automatically. ${fix}`,
+      `Volume shop_files is restored from snapshot ${manual}, which is 90 min old. It is the newest snapshot. ${fix}`,
+    ]);
+  });
+
   it('sends nothing if the slave is down, absent or not replicated to, and warns if it is down', () => {
     const slaveDown = restore(planInput(), ['n1', 'n3']);
     expect(ids(slaveDown)).not.toContain('send@n1');
