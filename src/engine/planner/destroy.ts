@@ -74,6 +74,7 @@ export function planDestroy(input: DestroyInput): Plan {
     warnings: [
       ...previewWarnings(existing, retained),
       ...deletionWarnings(input, retained),
+      ...remainingSnapshotWarnings(existing),
       ...missing.map((node) => notCleanedWarning(node, name)),
     ],
   };
@@ -89,6 +90,16 @@ function previewWarnings({ record }: ExistingRecord, protectedVolumes: readonly 
         fix: 'Copy any data that you still need before you destroy the app.',
       }),
     );
+}
+
+function remainingSnapshotWarnings({ name, record }: ExistingRecord): Problem[] {
+  if (record.trial || record.volumes.length === 0) return [];
+  return [
+    createWarning('safety-snapshot', {
+      message: `The snapshots of ${name} stay on the nodes, including the last state of each replicated volume.`,
+      fix: `To delete them afterwards, run \`covey snapshot remove ${name} --all\`.`,
+    }),
+  ];
 }
 
 /** Warns of the volumes outside the BTRFS store. Only volumes in the store leave a snapshot. */

@@ -151,14 +151,25 @@ describe('a destroy', () => {
       aWarning('volume-deleted', { volume: 'cache' }),
       aWarning('volume-deleted', { volume: hidden }),
       aWarning('volume-deleted', { subject: 'db:/data' }),
+      aWarning('safety-snapshot'),
     ]);
-    expect(destroy(app, ['n1', 'n2'], { outside: { ...outside, volumes: [] } }).warnings).toEqual([]);
+  });
+
+  it('states that the snapshots stay, if the app has replicated volumes', () => {
+    const outside = { volumes: [], external: [], networks: [], folders: [] };
+    expect(destroy(app, ['n1', 'n2'], { outside }).warnings).toEqual([
+      aWarning('safety-snapshot', {
+        message: `The snapshots of ${identity.name} stay on the nodes, including the last state of each replicated volume.`,
+        fix: `To delete them afterwards, run \`covey snapshot remove ${identity.name} --all\`.`,
+      }),
+    ]);
+    expect(destroy({ ...app, volumes: [] }, ['n1', 'n2'], { outside }).warnings).toEqual([]);
   });
 
   it('skips a lost master, and warns that it is not cleaned up', () => {
     const all = destroy(app, ['n3', 'n2'], { lost: true });
     expect(ids(all)).toEqual(['commit@n4', 'acknowledge@n4', 'clear@n2', 'clear@n3', 'prune@n2', 'prune@n3']);
-    expect(all.warnings).toEqual([aWarning('node-not-cleaned', { node: 'n1' })]);
+    expect(all.warnings).toEqual([aWarning('safety-snapshot'), aWarning('node-not-cleaned', { node: 'n1' })]);
   });
 
   it('stops the app, deletes the record, then cleans up every live node', () => {
@@ -176,7 +187,7 @@ describe('a destroy', () => {
       'prune@n3',
     ]);
     // The record does not list the volumes that are not replicated.
-    expect(all.warnings).toEqual([aWarning('volume-deleted')]);
+    expect(all.warnings).toEqual([aWarning('volume-deleted'), aWarning('safety-snapshot')]);
     for (const node of ['n1', 'n2', 'n3'] as const) {
       expect(actionOf(all, `clear@${node}`)).toMatchObject({
         everything: true,
@@ -190,7 +201,11 @@ describe('a destroy', () => {
   it('skips a dead slave with a warning', () => {
     const all = destroy(app, ['n1', 'n4']);
     expect(ids(all).filter((id) => id.startsWith('clear'))).toEqual(['clear@n1', 'clear@n4']);
-    expect(all.warnings).toEqual([aWarning('volume-deleted'), aWarning('node-not-cleaned', { node: 'n2' })]);
+    expect(all.warnings).toEqual([
+      aWarning('volume-deleted'),
+      aWarning('safety-snapshot'),
+      aWarning('node-not-cleaned', { node: 'n2' }),
+    ]);
   });
 });
 
