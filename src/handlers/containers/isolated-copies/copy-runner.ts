@@ -190,7 +190,10 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;
       // The message quotes the logs, and is stored. The hint was written for a deploy.
-      throw new CoveyError(code, redact(message), { hint: source.hints.response });
+      const naming = message.includes(`${COPY_PROJECT}-`)
+        ? `Containers named ${COPY_PROJECT}-* belong to the isolated copy that the ${source.term} started. `
+        : '';
+      throw new CoveyError(code, redact(message), { hint: naming + source.hints.response });
     }
   }
 

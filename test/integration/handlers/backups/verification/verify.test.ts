@@ -138,6 +138,9 @@ describe('a backup verification', () => {
     await expect(verify()).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining('exited with status 1.\n    no database'),
+      hint: expect.stringContaining(
+        'covey-proof-* belong to the isolated copy that the test restore started',
+      ),
     });
     expect(verificationState()).toMatchObject({ good: { node: 'n2' }, failed: { tries: 1 } });
     await expectNothingLeft();
