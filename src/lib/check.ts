@@ -1,5 +1,6 @@
 import { asCoveyError, CoveyError } from './errors.ts';
 import { joinSentences, singleLine } from './output-block.ts';
+import { unlessAborted } from './unless-aborted.ts';
 
 /** A warning is a risk that has no effect yet. An error already has one. */
 type State = 'ok' | 'warning' | 'error';
@@ -102,17 +103,10 @@ async function runCheck(check: Check, signal: AbortSignal, timeoutMs: number): P
   const checkSignal = AbortSignal.any([signal, limit]);
   try {
     // A check that ignores its signal must not delay the other results.
-    return { check: name, ...(await Promise.race([check.run(checkSignal), aborted(checkSignal)])) };
+    return { check: name, ...(await unlessAborted(check.run(checkSignal), checkSignal)) };
   } catch (thrown) {
     const timeoutError = new CoveyError('timeout', `The check timed out after ${timeoutMs / 1000} s.`);
     const { message } = limit.aborted ? timeoutError : asCoveyError(thrown);
     return { check: name, ...errorFinding(singleLine(message), hint) };
   }
-}
-
-function aborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    if (signal.aborted) reject(signal.reason);
-    signal.addEventListener('abort', () => reject(signal.reason), { once: true });
-  });
 }

@@ -5,6 +5,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { withoutOutput } from '../../lib/output-block.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import { updateHistory } from './log.ts';
 
 /** A finished call that concerns an app, but is not an operation and holds no lock. */
@@ -31,8 +32,8 @@ interface CallHistoryDeps extends Pick<ClusterContext, 'node' | 'logger'> {
 
 const RECORD_READ_TIMEOUT_MS = 3_000;
 
-/** The last queued write of each app. Concurrent writes would make an operation's write retry. */
-const queuedWrites = new Map<string, Promise<void>>();
+/** Concurrent writes to an app's history would make an operation's write retry. */
+const lockHistory = createKeyedLock();
 
 /**
  * Adds a light entry to an app's history, which never displaces an operation. Does nothing if the
@@ -40,12 +41,8 @@ const queuedWrites = new Map<string, Promise<void>>();
  */
 export async function recordAppCall(deps: CallHistoryDeps, call: AppCall): Promise<void> {
   const { app } = call;
-  const previous = queuedWrites.get(app) ?? Promise.resolve();
   const entry = toLightEntry(call, deps.node);
-  const write = previous.then(() => writeLightEntry(deps, app, entry));
-  queuedWrites.set(app, write);
-  await write;
-  if (queuedWrites.get(app) === write) queuedWrites.delete(app);
+  await lockHistory(app, () => writeLightEntry(deps, app, entry));
 }
 
 /** Returns the history entry of a call that `node` has just handled. */
