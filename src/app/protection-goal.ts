@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import { MINUTE_MS } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Balanced } from './definition/balanced.ts';
 import { perNodeBtrfsVolumes, replicationIntervalMs, type VolumeSchedule } from './definition/schedules.ts';
 import {
@@ -102,9 +104,32 @@ function defaultMaxAge(record: ProtectionFields): string {
 /** With fewer Consul servers, losing one leaves no majority. A witness is a server too. */
 const MIN_SERVERS_FOR_FAILOVER = 3;
 
+type ConsulMembers = readonly { server: boolean; state: string }[];
+
 /** A failed server still belongs to the cluster, so that an outage never turns failover off. */
-export const isTooSmallForFailover = (members: readonly { server: boolean; state: string }[]): boolean =>
-  members.filter(({ server, state }) => server && state !== 'left').length < MIN_SERVERS_FOR_FAILOVER;
+const countServers = (members: ConsulMembers): number =>
+  members.filter(({ server, state }) => server && state !== 'left').length;
+
+export const isTooSmallForFailover = (members: ConsulMembers): boolean =>
+  countServers(members) < MIN_SERVERS_FOR_FAILOVER;
+
+/** Describes a cluster that `isTooSmallForFailover`, for a warning or a notice. */
+export function describeMissingMajority(members: ConsulMembers): { message: string; fix: string } {
+  const servers = countServers(members);
+  return {
+    message: `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: losing one leaves no majority.`,
+    fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
+  };
+}
+
+/** Warns if the app has automatic failover, and Consul would have no majority after a loss. */
+export function majorityWarnings(
+  { takeover }: Pick<ProtectionFields, 'takeover'>,
+  members: ConsulMembers,
+): Problem[] {
+  if (!takeover || !isTooSmallForFailover(members)) return [];
+  return [createWarning('failover-no-majority', describeMissingMajority(members))];
+}
 
 /**
  * Returns an app's goal after a request has chosen its slave. Declining the slave ends the

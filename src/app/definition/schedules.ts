@@ -183,18 +183,3 @@ export function failoverWarnings(
   });
   return [...slaveWarnings, ...volumeWarnings];
 }
-
-/** Warns if the app has automatic failover, and Consul would have no majority after a loss. */
-export function majorityWarnings(
-  { takeover }: Pick<Release, 'takeover'>,
-  members: readonly { server: boolean; state: string }[],
-): Problem[] {
-  const servers = members.filter(({ server, state }) => server && state !== 'left').length;
-  if (!takeover || servers - 1 > servers / 2) return [];
-  return [
-    createWarning('failover-no-majority', {
-      message: `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: losing one leaves no majority.`,
-      fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
-    }),
-  ];
-}

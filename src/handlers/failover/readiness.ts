@@ -1,6 +1,11 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
 import { appModelOf } from '../../app/model.ts';
-import { automaticFailoverOf, isTooSmallForFailover, protectionGoalOf } from '../../app/protection-goal.ts';
+import {
+  automaticFailoverOf,
+  describeMissingMajority,
+  isTooSmallForFailover,
+  protectionGoalOf,
+} from '../../app/protection-goal.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import type { UnfinishedOperation } from '../../cluster/app-operations.ts';
@@ -16,7 +21,6 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
-import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
 import { leaseCovers, leaseReleases } from '../../lease/value.ts';
@@ -159,20 +163,10 @@ function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Pr
         fix: 'Deploy the app with `--replica NODE`.',
       }),
     );
-  return automatic.length === 0 ? [] : [...majorityNotices(memory.members()), ...perApp];
-}
-
-function majorityNotices(members: readonly Member[]): Problem[] {
-  const servers = members.filter(({ server, state }) => server && state !== 'left').length;
-  if (!isTooSmallForFailover(members)) return [];
-  return [
-    statusProblem('failover-no-majority', {
-      message:
-        `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: ` +
-        'losing one leaves no majority.',
-      fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
-    }),
-  ];
+  if (automatic.length === 0) return [];
+  const members = memory.members();
+  if (!isTooSmallForFailover(members)) return perApp;
+  return [statusProblem('failover-no-majority', describeMissingMajority(members)), ...perApp];
 }
 
 /**

@@ -1,9 +1,9 @@
 import { mapMessageStrings, type TenantView } from '../../../access/tenant-view.ts';
 import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
 import { conversionsField } from '../../../app/databases/conversions.ts';
-import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
+import { failoverWarnings } from '../../../app/definition/schedules.ts';
 import { expectedHold } from '../../../app/history.ts';
-import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import { automaticFailoverOf, majorityWarnings } from '../../../app/protection-goal.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { hasSameImageInputs } from '../../../app/settings/settings.ts';

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { failoverWarnings, majorityWarnings } from '../../../../src/app/definition/schedules.ts';
+import { failoverWarnings } from '../../../../src/app/definition/schedules.ts';
 import {
   failoverLimits,
   MIN_FAILOVER_DELAY_MS,
   takeoverOf,
 } from '../../../../src/app/definition/takeover.ts';
+import { majorityWarnings } from '../../../../src/app/protection-goal.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { parseCoveyExtension } from '../../../../src/app/settings/extension.ts';
 import { aWarning } from '../../../support/warnings.ts';
