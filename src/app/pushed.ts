@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { COMMIT_HASH } from '../lib/input-rules.ts';
 import { type ExistingApp, identify, namedAppSource, nameInAddress, normaliseRepo } from './identity.ts';
 import { PUSHED_PREFIX, parseKeyValue } from './keys.ts';
 import type { AppRecord } from './record.ts';
@@ -54,7 +55,7 @@ export function appOfPushedName(name: string): string {
 /** The value of `covey/pushed/APP`: a branch that was pushed to the cluster. */
 const schema = z.object({
   /** The head of the branch. This value is authoritative, regardless of a node's copy. */
-  commit: z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/),
+  commit: z.string().regex(COMMIT_HASH),
   /** The time of the last push, in unix milliseconds, and the user who pushed. */
   at: z.number(),
   by: z.string(),

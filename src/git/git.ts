@@ -7,6 +7,7 @@ import { baseEnvironment } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { pathExists, readIfExists } from '../lib/files.ts';
 import { TRUST_ANY_OWNER } from '../lib/git-config.ts';
+import { COMMIT_HASH } from '../lib/input-rules.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { createReleaseDir } from '../lib/release-dirs.ts';
 import { repositoryDeniedError } from './allowed.ts';
@@ -65,7 +66,6 @@ export interface Git {
 }
 
 const CHECKOUT_TIMEOUT_MS = 30 * 60_000;
-const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
 export function createGit(settings: GitSettings = {}): Git {
   const { allowFile = false } = settings;

@@ -1,5 +1,6 @@
 import { nameInAddress } from '../app/identity.ts';
 import { CoveyError } from '../lib/errors.ts';
+import { COMMIT_HASH } from '../lib/input-rules.ts';
 
 const SCHEMES = new Set(['https:', 'http:', 'ssh:', 'git:', 'git+ssh:', 'ssh+git:']);
 const SCP_LIKE = /^(?:([^@:/]+)@)?([^@:/]+|\[[0-9A-Fa-f:.]+\]):(?!\/\/)(.+)$/;
@@ -79,7 +80,7 @@ export const parseDefaultBranch = (output: string): string | undefined =>
 
 /** Accepts only a full commit hash. Errors: `invalid`. */
 export function assertCommit(commit: string): void {
-  if (/^[0-9a-f]{40}([0-9a-f]{24})?$/.test(commit)) return;
+  if (COMMIT_HASH.test(commit)) return;
   throw new CoveyError('invalid', `${JSON.stringify(commit)} is not a full commit hash.`, {
     hint: 'Use all 40 hexadecimal digits of the hash.',
   });

@@ -1,4 +1,5 @@
 // Bare copies of single commits. Their files are never checked out, so no link is ever followed.
+
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { streamCommandOutput } from '../lib/command.ts';
 import { MINUTE_MS } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists, pathExists } from '../lib/files.ts';
+import { COMMIT_HASH } from '../lib/input-rules.ts';
 import { createCallGit, type GitSettings, unreadableRepositoryError } from './call.ts';
 import { objectFormatFlag } from './names.ts';
 
@@ -38,7 +40,6 @@ export interface ShallowCopies {
 /** If a firewall drops packets, only this timeout ends the wait for the first response. */
 const LIST_TIMEOUT_MS = 20_000;
 const FETCH_TIMEOUT_MS = 4 * MINUTE_MS;
-const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
 const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 24);
 const localRefOf = (ref: string): string => `refs/fetched/${digestOf(ref)}`;

@@ -14,6 +14,9 @@ export const MAX_COMPOSE_BYTES = 256 * 1024;
 /** The limit for a file that a browser copies into an app. */
 export const MAX_BROWSER_UPLOAD_BYTES = 2 * 1024 ** 3;
 
+/** The names of a project's main file, in the order in which compose searches for them. */
+export const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+
 /** The compose loader uses this prefix for variables of its own. */
 export const INTERNAL_VARIABLE_PREFIX = 'COVEY_INTERNAL_';
 
@@ -21,6 +24,9 @@ export const INTERNAL_VARIABLE_PREFIX = 'COVEY_INTERNAL_';
 export const isOwnSecretName = (name: string): boolean =>
   /(^|_)(PASSWORD|PASS|SECRET|SECRET_KEY(_BASE)?|SALT)$/i.test(name) &&
   !/ADMIN|API|AWS|CLIENT|LDAP|MAIL|S3|SMTP|STRIPE/i.test(name);
+
+/** Whether the value of a template's variable is hidden while the user types it. */
+export const isHiddenInputName = (name: string): boolean => /PASS|SECRET|TOKEN|KEY/i.test(name);
 
 /** Allows the characters that compose accepts in the names of an env file. */
 export const isVariableName = (name: string): boolean =>
@@ -31,6 +37,9 @@ export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 /** A user name must be valid both in a certificate and in the name of a Docker network. */
 export const USER_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+
+/** A full SHA-1 or SHA-256 hash of a git commit. */
+export const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
 /** The name of a template in its catalog. */
 export const TEMPLATE_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;

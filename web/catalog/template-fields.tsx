@@ -1,6 +1,8 @@
 // The parts that the installation and the upgrade of a template share.
+
 import type { TemplateReply__Output as TemplateReply } from '../../src/generated/covey/v1/TemplateReply.ts';
 import { CATALOG_PREFIX, loginCommandOf, templateIdOf } from '../../src/lib/catalog.ts';
+import { isHiddenInputName } from '../../src/lib/input-rules.ts';
 import { callApi } from '../api.ts';
 import { t } from '../i18n.ts';
 import { useFetchedOnce } from '../state.ts';
@@ -69,7 +71,7 @@ export const VariableField = ({
   <TextField
     label={name}
     hint={hint}
-    isSecret={/PASS|SECRET|TOKEN|KEY/i.test(name)}
+    isSecret={isHiddenInputName(name)}
     value={answers.values[name] ?? ''}
     onChange={(value) => onChange({ ...answers, values: { ...answers.values, [name]: value } })}
   />

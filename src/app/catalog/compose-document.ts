@@ -8,14 +8,6 @@ import { MAX_TEMPLATE_BYTES, oversizedTemplateError, templateError } from './tem
 
 export type ComposeDocument = JsonObject & { services: Record<string, JsonObject> };
 
-/** The names of the main file, in the order in which compose searches for them. */
-export const COMPOSE_FILE_NAMES = [
-  'compose.yaml',
-  'compose.yml',
-  'docker-compose.yml',
-  'docker-compose.yaml',
-];
-
 const MAX_SERVICES = 100;
 const MAX_NESTING = 30;
 

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { TEMPLATE_NAME } from '../../lib/input-rules.ts';
+import { COMMIT_HASH, TEMPLATE_NAME } from '../../lib/input-rules.ts';
 import { normaliseRepo } from '../identity.ts';
 import { isPushedRepo } from '../pushed.ts';
 import { domainAddress, formatDomain, parseDomain } from './domain.ts';
@@ -61,7 +61,6 @@ const MAX_COUNTS = {
 } as const;
 const MAX_PATH_CHARS = 500;
 
-const COMMIT = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 const SERVICE_NAME = /^[\w.-]{1,200}$/;
 /** Compose's rule for profile names, which also accepts `*` for all profiles. */
 const PROFILE = /^([A-Za-z0-9][\w.-]{0,99}|\*)$/;
@@ -160,7 +159,7 @@ function parseTemplateOrigin({
   name = '',
   commit = '',
 }: NonNullable<SourceFields['template']>) {
-  if (TEMPLATE_NAME.test(catalog) && TEMPLATE_NAME.test(name) && COMMIT.test(commit))
+  if (TEMPLATE_NAME.test(catalog) && TEMPLATE_NAME.test(name) && COMMIT_HASH.test(commit))
     return { catalog, name, commit };
   throw invalid(
     "The upload's template is not valid.",
@@ -171,7 +170,7 @@ function parseTemplateOrigin({
 function parseSource(fields: SourceFields): AppSource {
   const source = sourceOf(fields);
   if (source.kind === 'upload') {
-    if (COMMIT.test(source.commit)) return source;
+    if (COMMIT_HASH.test(source.commit)) return source;
     throw invalid(
       `The upload ${quote(source.commit)} is not a full commit hash.`,
       'Use the commit that was sent with the `Push` call.',

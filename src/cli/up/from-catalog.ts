@@ -6,6 +6,7 @@ import type { TemplateReply__Output as TemplateReply } from '../../generated/cov
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { CATALOG_PREFIX, templateIdOf } from '../../lib/catalog.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { isHiddenInputName } from '../../lib/input-rules.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -28,8 +29,6 @@ import { variableChangesOfFlags } from './local-variables.ts';
 import { routeAndPathChangesOf } from './request.ts';
 import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
 import type { UpFlags } from './up-flags.ts';
-
-const SECRET_INPUT = /PASS|SECRET|TOKEN|KEY/i;
 
 /** `covey up catalog:NAME`: installs a template, or upgrades its app to the current version. */
 export async function upFromCatalog(command: Command, templateName: string, flags: UpFlags): Promise<void> {
@@ -185,7 +184,7 @@ async function withInputs(
   const set = [...(request.variables?.set ?? [])];
   for (const input of missing) {
     const question = `Value of ${labelOf(input)}: `;
-    const value = await (SECRET_INPUT.test(input.name)
+    const value = await (isHiddenInputName(input.name)
       ? readHiddenInput(question, signal)
       : prompt(question));
     set.push({ name: input.name, value: Buffer.from(value) });

@@ -10,12 +10,10 @@ import {
   readIfExists,
   writeIfChanged,
 } from '../../lib/files.ts';
+import { COMPOSE_FILES } from '../../lib/input-rules.ts';
 import { serializeModel } from './model.ts';
 import { PINNED_FILE } from './pinned.ts';
 import { readReleaseModel } from './release-settings.ts';
-
-/** In the order in which compose searches for them. */
-export const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
 
 /** Compose also reads whichever of these files exists. */
 export const COMPOSE_OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((name) => [

@@ -1,6 +1,5 @@
 // A directory of ordinary compose projects. Each subdirectory with a compose file is a template.
-import { isOwnSecretName } from '../../../lib/input-rules.ts';
-import { COMPOSE_FILE_NAMES } from '../compose-document.ts';
+import { COMPOSE_FILES, isOwnSecretName } from '../../../lib/input-rules.ts';
 import { openProjectModel } from '../review/project-model.ts';
 import { type CatalogFormat, textOfFile } from '../template.ts';
 
@@ -10,9 +9,7 @@ export const composeProjectsFormat: CatalogFormat = {
   locate: (paths) =>
     [...Map.groupBy(paths, (path) => path.split('/', 1)[0] ?? '')].flatMap(([name, all]) => {
       const own = all.map((path) => path.slice(name.length + 1));
-      return own.some((path) => COMPOSE_FILE_NAMES.includes(path))
-        ? [{ name, directory: name, paths: own }]
-        : [];
+      return own.some((path) => COMPOSE_FILES.includes(path)) ? [{ name, directory: name, paths: own }] : [];
     }),
 
   describe({ name, directory, paths }, files) {

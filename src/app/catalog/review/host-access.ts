@@ -1,11 +1,13 @@
 // What a template's project can reach on its node. Anything that covey cannot evaluate is treated as access.
+
 import { posix } from 'node:path';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import { COMPOSE_FILES } from '../../../lib/input-rules.ts';
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
 import { isDockerSocket } from '../../definition/advice.ts';
 import { isTimeZoneFile } from '../../settings/data/classify.ts';
 import { formatSettingValue, isUnsetValue } from '../../tenant/rule.ts';
-import { COMPOSE_FILE_NAMES, environmentOf, isVolumeName, itemsOf, parseMount } from '../compose-document.ts';
+import { environmentOf, isVolumeName, itemsOf, parseMount } from '../compose-document.ts';
 import { quoteTemplateText, templateError, textOfFile } from '../template.ts';
 import type { ReviewedModel } from './project-model.ts';
 import { isKnownServiceKey, violatesTenantRule } from './tenant-rules.ts';
@@ -175,7 +177,7 @@ function resourceAccess(document: JsonObject): string[] {
 
 function projectAccess({ resolved, files, file, dotEnv }: ReviewedModel): string[] {
   const paths = files.map(({ path }) => path);
-  const isComposeFile = (path: string) => COMPOSE_FILE_NAMES.includes(path.replace('.override.', '.'));
+  const isComposeFile = (path: string) => COMPOSE_FILES.includes(path.replace('.override.', '.'));
   const unreviewed = [
     ...Object.keys(resolved)
       .filter((key) => !TOP_KEYS.includes(key) && !key.startsWith('x-'))

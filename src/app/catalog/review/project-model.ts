@@ -1,5 +1,6 @@
+import { COMPOSE_FILES } from '../../../lib/input-rules.ts';
 import { mapModelStrings } from '../../definition/model-text.ts';
-import { COMPOSE_FILE_NAMES, type ComposeDocument, parseComposeDocument } from '../compose-document.ts';
+import { type ComposeDocument, parseComposeDocument } from '../compose-document.ts';
 import { withDefaults } from '../expressions.ts';
 import { requiredText, type TemplateProject, textOfFile } from '../template.ts';
 import { type RequiredVariable, requiredVariablesOf } from './inputs.ts';
@@ -19,7 +20,7 @@ export interface ReviewedModel extends TemplateProject {
 /** Errors: `invalid`. */
 export function openProjectModel(project: TemplateProject): ReviewedModel {
   const { files, generated } = project;
-  const file = COMPOSE_FILE_NAMES.find((name) => files.some(({ path }) => path === name)) ?? 'compose.yaml';
+  const file = COMPOSE_FILES.find((name) => files.some(({ path }) => path === name)) ?? 'compose.yaml';
   const written = parseComposeDocument(file, requiredText(files, file));
   const dotEnv = (textOfFile(files, '.env') ?? '').replace(/^[ \t]*#.*/gm, '');
   const required = requiredVariablesOf({ written, dotEnv, generated });

@@ -3,7 +3,8 @@ import { posix } from 'node:path';
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { ignoreMissing } from '../../../lib/files.ts';
-import { COMPOSE_FILES, COMPOSE_OVERRIDE_FILES } from '../release-files.ts';
+import { COMPOSE_FILES } from '../../../lib/input-rules.ts';
+import { COMPOSE_OVERRIDE_FILES } from '../release-files.ts';
 
 /**
  * Returns a project's compose files and the directory that their paths start from, relative to the
