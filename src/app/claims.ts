@@ -1,6 +1,6 @@
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { additionalNodes } from './definition/balanced.ts';
+import { appNodesOf } from './definition/balanced.ts';
 import { projectOf } from './identity.ts';
 import type { AppRecord, NamedRecord } from './record.ts';
 
@@ -214,12 +214,8 @@ export function hasProjectPrefix(project: string, value: string): boolean {
   return project !== '' && (value.startsWith(`${project}_`) || value.startsWith(`${project}-`));
 }
 
-function nodesOf({ record }: NamedRecord): string[] {
-  return [record.master, ...additionalNodes(record)];
-}
-
 function shareNode(app: NamedRecord, other: NamedRecord): boolean {
-  return nodesOf(app).some((node) => nodesOf(other).includes(node));
+  return appNodesOf(app.record).some((node) => appNodesOf(other.record).includes(node));
 }
 
 /** The operation for which an app's claims are checked. */

@@ -338,3 +338,6 @@ export async function* watchContainers(deps: {
     await sleep(backoffDelay(++failures, RETRY_BACKOFF), signal);
   }
 }
+
+export const hasExited = ({ state }: Pick<Container, 'state'>): boolean =>
+  state === 'exited' || state === 'dead';

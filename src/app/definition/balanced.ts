@@ -59,6 +59,9 @@ export function additionalNodes({ master, balanced }: Placement): string[] {
   return (balanced?.nodes ?? []).filter((node) => node !== master);
 }
 
+/** Returns the master and the additional nodes. */
+export const appNodesOf = (record: Placement): string[] => [record.master, ...additionalNodes(record)];
+
 export function balancedServicesOn(node: string, record: Placement): readonly string[] {
   return record.balanced && additionalNodes(record).includes(node) ? record.balanced.services : [];
 }

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
-import { writableAnonymousVolumes } from '../../docker/containers.ts';
+import { hasExited, writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, lastRunLogTail, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -364,8 +364,6 @@ function createDeadline(timeoutMs: number): ReadinessDeadline {
 
 const namesOf = (waiting: readonly PendingContainer[]): string =>
   waiting.map(({ container }) => container).join(', ') || 'the first container';
-
-const hasExited = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
 
 /** Returns the error for a failed container. `isAsked` is true if a site sends requests to it. */
 export async function containerFailedError(

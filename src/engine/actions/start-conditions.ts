@@ -1,4 +1,5 @@
 import type { StartCondition } from '../../docker/compose/start-conditions.ts';
+import { hasExited } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
@@ -81,11 +82,10 @@ async function meetsCondition(
     if (required) throw new CoveyError('failed', `Service ${service}, on which others depend, ${reason}.`);
     return true;
   };
-  const hasExited = state === 'exited' || state === 'dead';
   if (condition === 'service_completed_successfully')
-    return hasExited && (exitCode === 0 || fail(`exited with status ${exitCode}`));
+    return hasExited({ state }) && (exitCode === 0 || fail(`exited with status ${exitCode}`));
   if (condition !== 'service_healthy') return true;
-  if (hasExited) return fail(`exited with status ${exitCode}`);
+  if (hasExited({ state })) return fail(`exited with status ${exitCode}`);
   if (health === 'none') return fail('has no health check');
   if (health === 'unhealthy') return fail('is unhealthy');
   return state === 'running' && (await checks(container)) === undefined;

@@ -1,6 +1,7 @@
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { type StartCondition, startConditionsOf } from '../../docker/compose/start-conditions.ts';
+import { hasExited } from '../../docker/containers.ts';
 import type { Container } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pollWithoutTimeout } from '../../lib/retry.ts';
@@ -56,8 +57,8 @@ export async function startUnblockedContainers(
   async function isMet({ condition, required }: StartCondition, dependency: Container): Promise<boolean> {
     if (isPending(dependency)) return false;
     const { state, health, restarts } = dependency;
-    const hasExited = state === 'exited' || state === 'dead';
-    if (condition === 'service_completed_successfully') return hasExited || restarts >= MAX_TASK_RETRIES;
+    if (condition === 'service_completed_successfully')
+      return hasExited({ state }) || restarts >= MAX_TASK_RETRIES;
     if (condition !== 'service_healthy') return true;
     if (!required && (state !== 'running' || health === 'unhealthy')) return true;
     if (state !== 'running') return false;

@@ -1,4 +1,4 @@
-import { additionalNodes } from '../../app/definition/balanced.ts';
+import { appNodesOf } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
@@ -67,7 +67,7 @@ export function resolveContainerNode(
   const { name, record } = existing;
   const live = liveMemberNames(members);
   const node = requested === '' ? record.master : requested;
-  const appNodes = [record.master, ...additionalNodes(record)];
+  const appNodes = appNodesOf(record);
   if (node === record.master) assertMasterAlive(existing, live);
   else if (!appNodes.includes(node)) {
     throw new CoveyError('refused', `${name} runs no services on ${node}.`, {

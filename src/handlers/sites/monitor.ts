@@ -1,3 +1,4 @@
+import { appNodesOf } from '../../app/definition/balanced.ts';
 import { lockKey } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
@@ -8,7 +9,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { FactPublisher } from '../../observed/node-facts.ts';
 import type { SiteProbe, SiteProbeResult } from './probe.ts';
-import { isSiteFailureExpected, siteNodesOf } from './problems.ts';
+import { isSiteFailureExpected } from './problems.ts';
 import { appServingUrl, monitoredUrlsOf } from './targets.ts';
 
 /** A healthy app is checked once in this many rounds, and a failing one in every round. */
@@ -118,7 +119,7 @@ export function createSiteMonitor(deps: SiteMonitorDeps): SiteMonitor {
     const view = ifAvailable(() => memory.view());
     if (view === undefined) return;
     round += 1;
-    const apps = recordedAppsIn(view).filter((app) => siteNodesOf(app).includes(node));
+    const apps = recordedAppsIn(view).filter((app) => appNodesOf(app.record).includes(node));
     const names = new Set(apps.map(({ name }) => name));
     for (const name of monitored.keys()) if (!names.has(name)) monitored.delete(name);
     const due = apps.filter(({ name }) => (monitored.get(name)?.nextRound ?? 0) <= round);

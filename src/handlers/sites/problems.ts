@@ -1,4 +1,4 @@
-import { additionalNodes } from '../../app/definition/balanced.ts';
+import { appNodesOf } from '../../app/definition/balanced.ts';
 import { isHoldFinished } from '../../app/hold.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import type { Memory } from '../../cluster/memory.ts';
@@ -10,12 +10,6 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
 
 const MAX_LISTED_URLS = 3;
-
-/** Returns the nodes whose Caddy serves the app's sites. */
-export const siteNodesOf = ({ record }: ExistingRecord): string[] => [
-  record.master,
-  ...additionalNodes(record),
-];
 
 export function isHoldingRequests(view: ClusterView, app: string): boolean {
   const hold = view.holds?.get(app);
@@ -51,7 +45,9 @@ export function failingSiteProblems(
   );
   const reportsByApp = Map.groupBy(allReports, ({ app }) => app);
   return apps.flatMap((app) => {
-    const reports = (reportsByApp.get(app.name) ?? []).filter(({ node }) => siteNodesOf(app).includes(node));
+    const reports = (reportsByApp.get(app.name) ?? []).filter(({ node }) =>
+      appNodesOf(app.record).includes(node),
+    );
     if (reports.length === 0 || isSiteFailureExpected(app, memory.view(), nodes)) return [];
     const failures = [
       ...new Set(reports.flatMap(({ urls }) => urls.map(({ url, cause }) => `${url} (${cause})`))),

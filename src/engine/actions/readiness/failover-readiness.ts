@@ -1,5 +1,6 @@
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import type { Upstream } from '../../../app/definition/sites.ts';
+import { hasExited } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { pollUntil } from '../../../lib/retry.ts';
@@ -100,7 +101,7 @@ function notReadyWarning(container: Container): Problem {
 
 function describeState({ state, health, exitCode, restarts }: Container): string {
   if (state === 'created') return 'starts as soon as the services in its `depends_on` are ready';
-  if (state === 'exited' || state === 'dead') return `has exited with status ${exitCode}`;
+  if (hasExited({ state })) return `has exited with status ${exitCode}`;
   if (state === 'restarting' || restarts > 0) return 'keeps exiting';
   return health === 'unhealthy' ? 'is unhealthy' : 'is still starting';
 }

@@ -1,4 +1,4 @@
-import { additionalNodes } from '../../../app/definition/balanced.ts';
+import { appNodesOf } from '../../../app/definition/balanced.ts';
 import type { PastOperation } from '../../../app/history.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
@@ -157,7 +157,7 @@ export function lineageOf(
     ...records.map(({ deploy_id, deploy_date, commit = '' }) => [deploy_id ?? deploy_date, commit] as const),
   ]);
   const nodes = [
-    ...records.flatMap((each) => [each.master, ...additionalNodes(each)]),
+    ...records.flatMap(appNodesOf),
     ...operations.flatMap(({ from, to }) => [from?.master ?? [], to?.master ?? []].flat()),
   ];
   const names = [app, ...(record?.former_names ?? []).map(({ name }) => name)];

@@ -4,6 +4,7 @@ import { projectOf } from '../../../app/identity.ts';
 import { isManagedContainer } from '../../../app/plain-project.ts';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
+import { hasExited } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import type { LogLine } from '../../../docker/log-lines.ts';
 import type { RemovalHook, RemovalTarget } from '../../../docker/removal-hook.ts';
@@ -122,7 +123,7 @@ export function createLogSaver(deps: LogSaverDeps): LogSaver {
       const attribution = attributeContainer(container, operation, undoes);
       return attribution ? [{ ...attribution, container }] : [];
     });
-    for (const { container } of selected) if (hasStopped(container)) scope.readIds.add(container.id);
+    for (const { container } of selected) if (hasExited(container)) scope.readIds.add(container.id);
     const groups = Map.groupBy(selected, ({ release, failed }) => `${failed} ${release}`);
     const reading = [...groups.values()].map(async (group) => {
       const { release = '', failed = false } = group[0] ?? {};
@@ -204,11 +205,9 @@ export function createLogSaver(deps: LogSaverDeps): LogSaver {
   };
 }
 
-const hasStopped = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
-
 /** Containers are removed one by one, so the first removal reads all stopped ones in parallel. */
 function isAffected(container: Container, target: RemovalTarget, { operation }: Scope): boolean {
-  if ('id' in target) return container.id === target.id || hasStopped(container);
+  if ('id' in target) return container.id === target.id || hasExited(container);
   // Outside an operation, compose only recreates the containers of another release.
   return operation !== undefined || container.workingDir !== target.dir;
 }

@@ -1,7 +1,7 @@
 // Opens new connections to a node. Existing connections survive a firewall change and hide it.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { additionalNodes } from '../../../app/definition/balanced.ts';
+import { appNodesOf } from '../../../app/definition/balanced.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { FailedPort__Output as FailedPort } from '../../../generated/covey/v1/FailedPort.ts';
@@ -51,7 +51,7 @@ export function neededPorts(
 
 function appPortsOn(node: string, view: Pick<ClusterView, 'apps'>): NeededPort[] {
   return recordedAppsIn(view).flatMap(({ name, record }) => {
-    if (record.stopped || ![record.master, ...additionalNodes(record)].includes(node)) return [];
+    if (record.stopped || !appNodesOf(record).includes(node)) return [];
     // Status already reports an unreadable definition as a quarantine.
     return Object.values(unlessInvalid(() => readHaproxy(record.haproxy)) ?? {})
       .flatMap(({ backends }) => backends.flatMap(({ peer_port }) => peer_port ?? []))

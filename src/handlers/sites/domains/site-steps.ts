@@ -1,4 +1,5 @@
 // The steps of a domain check inside the cluster: `certificate`, `route` and `container`.
+import { appNodesOf } from '../../../app/definition/balanced.ts';
 import { findProtectionRule } from '../../../app/protection.ts';
 import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { Memory } from '../../../cluster/memory.ts';
@@ -18,7 +19,7 @@ import {
   warningVerdict,
 } from '../../../workflows/domain-steps.ts';
 import { CADDY_UNREACHABLE } from '../probe.ts';
-import { failingSiteProblems, isHoldingRequests, siteNodesOf } from '../problems.ts';
+import { failingSiteProblems, isHoldingRequests } from '../problems.ts';
 import { isFailureStatus } from '../request.ts';
 import { type AddressProbe, isRedirectLoop } from './address-probes.ts';
 import type { DomainTarget } from './target.ts';
@@ -97,7 +98,7 @@ export function routeVerdict(findings: SiteFindings, expectsProxyHeader: boolean
   const view = memory.view();
   const master = currentReportOf(memory.nodes(), record.master);
   if (!master) {
-    const hasOtherNode = siteNodesOf(app).some((node) => currentReportOf(memory.nodes(), node));
+    const hasOtherNode = appNodesOf(app.record).some((node) => currentReportOf(memory.nodes(), node));
     return (hasOtherNode ? warningVerdict : failedVerdict)(
       `The master of ${name}, ${record.master}, is unreachable.`,
       'Run `covey status` for the ways to recover.',
