@@ -4,8 +4,8 @@ import type { PackageDefinition } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { PeerDefinition } from '../generated/covey/v1/Peer.ts';
+import { countTransferredBytes } from '../lib/transfer-gc.ts';
 import { encodeFileDescriptors } from './descriptors.ts';
-import { createTransferGc } from './transfer-gc.ts';
 
 const FILES = ['covey/v1/cluster.proto', 'covey/v1/peer.proto', 'grpc/health/v1/health.proto'];
 const PROTO_DIRECTORY = fileURLToPath(new URL('../../proto/', import.meta.url));
@@ -27,7 +27,12 @@ function loadProtoFiles(options: { keepCase: boolean }): protobuf.Root {
 
 const loaded = loadProtoFiles({ keepCase: false });
 
-const countForGc = createTransferGc();
+/** Messages of this size or more are treated as part of a transfer. */
+const BULK_MESSAGE_BYTES = 64 * 1024;
+
+function countForGc(messageBytes: number): void {
+  if (messageBytes >= BULK_MESSAGE_BYTES) countTransferredBytes(messageBytes);
+}
 
 function codecOf(type: protobuf.Type) {
   return {

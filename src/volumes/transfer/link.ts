@@ -2,6 +2,7 @@ import type { Duplex, Readable, Writable } from 'node:stream';
 import { abortError } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
+import { countTransferredBytes } from '../../lib/transfer-gc.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { decompressChunk } from './compression.ts';
 import { createFrameParser, messageFrame, pingFrame } from './frames.ts';
@@ -109,6 +110,7 @@ export function createTransferLink(
   function writeToSink(chunk: Buffer): void {
     if (!sink) throw new CoveyError('invalid', `${other} sent data that was not requested.`);
     bytesReceived += chunk.length;
+    countTransferredBytes(chunk.length);
     // The owner of the sink reports why it was destroyed, with a better error.
     if (sink.destroyed) return;
     if (!sink.write(chunk) && sink.writableLength > SINK_BUFFER_BYTES) socket.pause();

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { asCoveyError } from '../../lib/errors.ts';
+import { countTransferredBytes } from '../../lib/transfer-gc.ts';
 import { COMPRESSION_CHUNK_BYTES, compressChunk, createCompressionTuner } from './compression.ts';
 import { frameHeader, frameType } from './frames.ts';
 import type { RateLimiter } from './rate-limiter.ts';
@@ -44,6 +45,7 @@ export async function sendFrames(
     socket.write(content);
     socket.uncork();
     onBytes(length);
+    countTransferredBytes(length);
     if (socket.writableNeedDrain) await once(socket, 'drain', { signal });
     tuner.recordSent(length, performance.now());
   }

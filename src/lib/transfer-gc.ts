@@ -5,10 +5,7 @@ import { runInNewContext } from 'node:vm';
 // the limit of the old one. That limit is often only 10 MiB above the heap's size. A transfer would
 // therefore start a full collection every few MiB, which costs more CPU time than the transfer itself.
 
-/** Messages of this size or more are treated as part of a transfer. */
-export const BULK_MESSAGE_BYTES = 64 * 1024;
-
-/** A message is copied up to four times, so this leaves up to 16 MiB of garbage. */
+/** A chunk is copied up to four times, so this leaves up to 16 MiB of garbage. */
 export const COLLECTION_INTERVAL_BYTES = 4 * 1024 * 1024;
 
 /** The time after the last collection at which V8 chooses its own limit again. */
@@ -40,19 +37,18 @@ const v8Collector: GarbageCollector = {
 };
 
 /**
- * Returns a function to call with the size of each message. During a transfer, it frees the buffers
+ * Returns a function to call with the size of each chunk of a transfer. It frees the buffers
  * with cheap collections of the young generation, and raises the heap's limit.
  */
-export function createTransferGc(collector = v8Collector): (messageBytes: number) => void {
+export function createTransferGc(collector = v8Collector): (bytes: number) => void {
   let uncollectedBytes = 0;
   let timer: NodeJS.Timeout | undefined;
   function restoreLimit(): void {
     timer = undefined;
     collector.setGrowthPercent(0);
   }
-  return (messageBytes) => {
-    if (messageBytes < BULK_MESSAGE_BYTES) return;
-    uncollectedBytes += messageBytes;
+  return (bytes) => {
+    uncollectedBytes += bytes;
     if (uncollectedBytes < COLLECTION_INTERVAL_BYTES) return;
     uncollectedBytes = 0;
     if (timer === undefined) collector.setGrowthPercent(RAISED_GROWTH_PERCENT);
@@ -61,3 +57,6 @@ export function createTransferGc(collector = v8Collector): (messageBytes: number
     collector.collectYoungGeneration();
   };
 }
+
+/** Counts the bytes of all transfers of this process, which share one heap. */
+export const countTransferredBytes = createTransferGc();

@@ -1,11 +1,10 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { runCommand } from '../../../src/lib/command.ts';
 import {
-  BULK_MESSAGE_BYTES,
   COLLECTION_INTERVAL_BYTES,
   createTransferGc,
   RAISED_LIMIT_DURATION_MS,
-} from '../../../src/rpc/transfer-gc.ts';
+} from '../../../src/lib/transfer-gc.ts';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -15,14 +14,14 @@ function setUp() {
   return { ...collector, count: createTransferGc(collector) };
 }
 
-it('small messages leave the garbage collector alone', () => {
+it('a transfer below the interval leaves the garbage collector alone', () => {
   const { count, collectYoungGeneration, setGrowthPercent } = setUp();
-  for (let index = 0; index < 1_000; index++) count(BULK_MESSAGE_BYTES - 1);
+  count(COLLECTION_INTERVAL_BYTES - 1);
   expect(collectYoungGeneration).not.toHaveBeenCalled();
   expect(setGrowthPercent).not.toHaveBeenCalled();
 });
 
-it('large messages cause one collection of the young generation per interval', () => {
+it('a transfer causes one collection of the young generation per interval', () => {
   const { count, collectYoungGeneration } = setUp();
   for (let index = 0; index < 11; index++) count(COLLECTION_INTERVAL_BYTES / 4);
   expect(collectYoungGeneration).toHaveBeenCalledTimes(2);
@@ -42,7 +41,7 @@ it('the limit of the heap is raised only while a transfer runs', () => {
 
 it('Node.js accepts the options and provides the collector without command-line options', async () => {
   vi.useRealTimers();
-  const module = new URL('../../../src/rpc/transfer-gc.ts', import.meta.url);
+  const module = new URL('../../../src/lib/transfer-gc.ts', import.meta.url);
   const script = `const { createTransferGc } = await import(${JSON.stringify(module)});
 createTransferGc()(${COLLECTION_INTERVAL_BYTES});`;
   const args = ['--trace-gc', '--input-type=module', '--eval', script];
