@@ -1,12 +1,14 @@
 import type {
   handleUnaryCall,
   Metadata,
+  MethodDefinition,
   ServerDuplexStream,
   ServerUnaryCall,
   ServerWritableStream,
 } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { waitForDrain } from './backpressure.ts';
+import type { WaitingBulkStreams } from './bulk/server.ts';
 import type { AdmittedCall } from './gate.ts';
 import type {
   CallContext,
@@ -40,16 +42,37 @@ export function adaptUnary<Req, Res>(
   };
 }
 
+/** Lets a call use a bulk stream, if the client offers one. */
+interface BulkOptions {
+  bulkStreams: Pick<WaitingBulkStreams, 'claim'>;
+  method: Pick<MethodDefinition<unknown, unknown>, 'requestDeserialize' | 'responseSerialize'>;
+}
+
 /** Adapts a server-streaming or bidirectional handler to grpc-js. */
 export function adaptStream(
   handler: StreamHandler<unknown, unknown> & DuplexHandler<unknown, unknown>,
   environment: CallEnvironment,
+  bulk?: BulkOptions,
 ): (call: ServerWritableStream<unknown, unknown> | ServerDuplexStream<unknown, unknown>) => void {
   return (call) => {
     runAuthorized(call, environment, async (context) => {
-      // A handler that stops reading requests may still send responses.
-      const input = 'request' in call ? call.request : call.iterator({ destroyOnReturn: false });
-      await sendAll(call, handler(input as AsyncIterable<unknown>, context), context.signal);
+      using stream = bulk?.bulkStreams.claim(call.metadata, context.signal);
+      if (!bulk || !stream) {
+        // A handler that stops reading requests may still send responses.
+        const input = 'request' in call ? call.request : call.iterator({ destroyOnReturn: false });
+        return await sendAll(call, handler(input as AsyncIterable<unknown>, context), context.signal);
+      }
+      const { signal } = stream;
+      if ('request' in call) {
+        await stream.write(handler(call.request, { ...context, signal }), bulk.method.responseSerialize);
+        call.end();
+      } else {
+        await sendAll(
+          call,
+          handler(stream.read(bulk.method.requestDeserialize), { ...context, signal }),
+          signal,
+        );
+      }
     }).catch((thrown: unknown) => {
       call.emit('error', Object.assign(new Error('refused'), toGrpcStatus(thrown)));
     });

@@ -2,6 +2,8 @@ import { type ClientUnaryCall, connectivityState, Metadata, type requestCallback
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import { sendAllRequests } from './backpressure.ts';
+import { type OfferedBulkStream, offerBulkStream, readBulkResponses } from './bulk/client.ts';
+import { isBulkCall, writeBulkMessages } from './bulk/wire.ts';
 import {
   DEFAULT_DIAL_TIMES,
   type DialTimes,
@@ -157,6 +159,17 @@ export function connectToPeer(
     return error;
   }
 
+  async function offerBulkStreamFor(
+    path: string,
+    signal: AbortSignal | undefined,
+  ): Promise<OfferedBulkStream | undefined> {
+    if (!isBulkCall(path)) return undefined;
+    const bulk = await offerBulkStream(target, { tls: options.tls, times, metadata, signal });
+    // An abort has closed the stream too.
+    if (signal?.aborted) throw asCoveyError(signal.reason);
+    return bulk;
+  }
+
   async function call<Req, Res>(
     method: RpcMethod<Req, Res>,
     request: Req,
@@ -189,8 +202,9 @@ export function connectToPeer(
     using used = await acquireChannel(signal);
     const { client } = used;
     const { path, requestSerialize, responseDeserialize } = method;
+    using bulk = await offerBulkStreamFor(path, signal);
     const running = client.makeServerStreamRequest(
-      ...([path, requestSerialize, responseDeserialize, request, metadata] as const),
+      ...([path, requestSerialize, responseDeserialize, request, bulk?.metadata ?? metadata] as const),
     );
     using _ = cancelledBy(running, signal);
     let isIdle = false;
@@ -200,8 +214,11 @@ export function connectToPeer(
     };
     const startIdleTimer = () => (idle === 'never' ? undefined : setTimeout(onIdle, idle));
     let timer = startIdleTimer();
+    const responses = bulk
+      ? readBulkResponses(bulk, running, { decode: responseDeserialize, where })
+      : running;
     try {
-      for await (const message of running) {
+      for await (const message of responses) {
         // The time that the consumer spends on a message is not idle time.
         clearTimeout(timer);
         yield message as Res;
@@ -227,11 +244,23 @@ export function connectToPeer(
     using used = await acquireChannel(signal);
     const { client } = used;
     const { path, requestSerialize, responseDeserialize } = method;
-    const running = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);
+    using bulk = await offerBulkStreamFor(path, signal);
+    const running = client.makeBidiStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      bulk?.metadata ?? metadata,
+    );
     using _ = cancelledBy(running, signal);
     const ended = new AbortController();
     let sendFailure: { reason: unknown } | undefined;
-    sendAllRequests(running, requests(ended.signal), ended.signal).catch((reason: unknown) => {
+    async function send(): Promise<void> {
+      const messages = requests(ended.signal);
+      // If the bulk stream closes early, the status of the call has the reason.
+      if (bulk && (await bulk.isAccepted)) await writeBulkMessages(bulk.socket, messages, requestSerialize);
+      else await sendAllRequests(running, messages, ended.signal);
+    }
+    send().catch((reason: unknown) => {
       sendFailure = { reason };
       running.cancel();
     });

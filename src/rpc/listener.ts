@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { BULK_PROTOCOL } from './bulk/wire.ts';
 import type { Caller } from './handler.ts';
 import { certificateIdentity, type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
@@ -58,8 +59,8 @@ export interface PeerPortListener {
 /**
  * Listens on one port for gRPC and other protocols, which share the certificates and are selected
  * by ALPN. A TLS client needs a certificate from the cluster's CA. While `acceptsTokens` returns
- * true, a client without a certificate can reach `onGrpc` and `onBrowser` too. Without `tls`, all
- * connections are plaintext gRPC.
+ * true, a client without a certificate can reach `onGrpc`, `onBulkStream` and `onBrowser` too.
+ * Without `tls`, all connections are plaintext gRPC.
  * @throws CoveyError `failed` if the port cannot be bound
  */
 export async function listenOnPeerPort(options: {
@@ -73,13 +74,20 @@ export async function listenOnPeerPort(options: {
    * Receives clients that offer HTTP/1.1, even if they also offer HTTP/2. No gRPC client does that.
    */
   onBrowser?: ((socket: TLSSocket) => void) | undefined;
+  /** Receives the bulk streams, which their gRPC call authenticates. */
+  onBulkStream?: (socket: TLSSocket) => void;
   protocols: Record<string, RawProtocol>;
   acceptsTokens?: (() => boolean) | undefined;
 }): Promise<PeerPortListener> {
-  const { host, port, tls, logger, onGrpc, onBrowser, protocols } = options;
+  const { host, port, tls, logger, onGrpc, onBrowser, onBulkStream, protocols } = options;
   const { warn = createThrottledWarn(logger), acceptsTokens = () => false } = options;
 
-  const supportedProtocols = [...(onBrowser ? ['http/1.1'] : []), 'h2', ...Object.keys(protocols)];
+  const supportedProtocols = [
+    ...(onBrowser ? ['http/1.1'] : []),
+    'h2',
+    ...(onBulkStream ? [BULK_PROTOCOL] : []),
+    ...Object.keys(protocols),
+  ];
 
   /** Returns the handler for the port's TCP connections, before their TLS handshake. */
   function createTlsAcceptor(material: TlsMaterial): (socket: Socket) => void {
@@ -113,6 +121,8 @@ export async function listenOnPeerPort(options: {
     const hasInvalidCertificate = !socket.authorized && socket.getPeerX509Certificate() !== undefined;
     if (alpnProtocol === 'h2' && !hasInvalidCertificate) {
       onGrpc(socket);
+    } else if (alpnProtocol === BULK_PROTOCOL && onBulkStream && !hasInvalidCertificate) {
+      onBulkStream(socket);
     } else if ((alpnProtocol === 'http/1.1' || !alpnProtocol) && onBrowser && !hasInvalidCertificate) {
       onBrowser(socket);
     } else if (handleProtocol !== undefined && caller !== undefined && !hasInvalidCertificate) {

@@ -7,6 +7,8 @@ import { ROLES } from '../access/people.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { adaptStream, adaptUnary, type CallEnvironment } from './adapt.ts';
+import { createWaitingBulkStreams, type WaitingBulkStreams } from './bulk/server.ts';
+import { isBulkCall } from './bulk/wire.ts';
 import { type GateLimits, installAuthGate } from './gate.ts';
 import type { Admission, Caller, RpcHandlers, WatchCall } from './handler.ts';
 import { createThrottledWarn, listenOnPeerPort, type RawProtocol } from './listener.ts';
@@ -74,6 +76,7 @@ export async function serveRpc(
   };
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const admittedCallOf = installAuthGate(server, { ...options, plaintext, warn });
+  const bulkStreams = createWaitingBulkStreams();
   for (const name of ['Cluster', 'Peer'] as const) {
     const { roles, methods } = services[name];
     const environment: CallEnvironment = {
@@ -83,7 +86,7 @@ export async function serveRpc(
       onFailure,
       watchCall,
     };
-    server.addService(methods, adaptAll(handlers[name], methods, environment));
+    server.addService(methods, adaptAll(handlers[name], methods, environment, bulkStreams));
   }
   const healthNames = ['', 'covey.v1.Cluster', 'covey.v1.Peer'];
   const health = new HealthImplementation();
@@ -125,6 +128,7 @@ export async function serveRpc(
     warn,
     onGrpc,
     onBrowser,
+    onBulkStream: bulkStreams.add,
     protocols,
     acceptsTokens,
   });
@@ -142,6 +146,7 @@ export async function serveRpc(
   async function stop(graceMs = DEFAULT_GRACE_MS): Promise<void> {
     setServing(false);
     listener.close();
+    bulkStreams.closeAll();
     // The callback is ignored because it fires too early: the HTTP/2 server of Node.js closes its
     // own sessions, and grpc-js treats them as finished. Wait for the sockets instead, which close
     // after their last call has finished and all data is sent.
@@ -163,11 +168,14 @@ function adaptAll(
   handlers: RpcHandlers[keyof RpcHandlers],
   methods: typeof clusterMethods | typeof peerMethods,
   environment: CallEnvironment,
+  bulkStreams: WaitingBulkStreams,
 ): UntypedServiceImplementation {
   return Object.fromEntries(
-    Object.entries(methods).map(([name, { path, requestStream, responseStream }]) => {
+    Object.entries(methods).map(([name, method]) => {
+      const { path, requestStream, responseStream } = method;
       const handler = (handlers as unknown as Record<string, AnyHandler>)[name];
       if (handler === undefined) throw new CoveyError('internal', `No handler is registered for ${path}.`);
+      if (isBulkCall(path)) return [name, adaptStream(handler, environment, { bulkStreams, method })];
       const adapt = requestStream || responseStream ? adaptStream : adaptUnary<unknown, unknown>;
       return [name, adapt(handler, environment)];
     }),

@@ -13,7 +13,7 @@ import {
 } from './dial.ts';
 import type { Caller } from './handler.ts';
 import type { RawProtocol } from './listener.ts';
-import { secureContextOf, type TlsMaterial } from './tls.ts';
+import { secureContextOf, type TlsKeys } from './tls.ts';
 
 /** The ALPN names of the protocols that share a peer's port with gRPC. */
 export const volumeProtocol = 'covey-volume/1';
@@ -37,7 +37,7 @@ function unsupportedProtocolError(where: string, protocol: string): CoveyError {
 export async function openPeerStream(
   target: PeerTarget,
   options: {
-    tls: TlsMaterial | undefined;
+    tls: TlsKeys | undefined;
     protocol: string;
     signal?: AbortSignal | undefined;
     times?: Pick<DialTimes, 'connect' | 'greeting'>;
