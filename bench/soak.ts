@@ -1,6 +1,8 @@
-// Checks that idle volumes cost nothing, and that the cost of frequent replication levels off. Runs
-// in the lab. Every second app is created with `covey up` and has a snapshot set of two volumes.
-// Usage: `npm run bench:soak -- [--minutes N] [--apps N] [--idle-seconds N] [--retention PATTERN] [--up]`
+// Checks that idle volumes cost nothing, that the cost of frequent replication levels off, and that
+// the peers return their memory afterwards. Runs in the lab, which must be new. Every second app is
+// created with `covey up` and has a snapshot set of two volumes.
+// Usage: `npm run bench:soak -- [--minutes N] [--apps N] [--idle-seconds N] [--quiet-minutes N]
+//   [--retention PATTERN] [--up]`
 // `--up` also creates the app that is replicated every five seconds with `covey up`.
 // bench/README.md explains the tables that it prints.
 import { setTimeout as pause } from 'node:timers/promises';
@@ -19,7 +21,7 @@ import {
 } from './replication/lab-apps.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
 import { sampleCluster, startCountingConnections } from './soak/sample.ts';
-import { idleVolumesTable, SOAK_WINDOWS, soakTable } from './soak/tables.ts';
+import { idleVolumesTable, releasedMemoryTable, SOAK_WINDOWS, soakTable } from './soak/tables.ts';
 
 const { values } = parseArgs({
   options: {
@@ -27,6 +29,7 @@ const { values } = parseArgs({
     minutes: { type: 'string', default: '80' },
     apps: { type: 'string', default: '50' },
     'idle-seconds': { type: 'string', default: '180' },
+    'quiet-minutes': { type: 'string', default: '10' },
     retention: { type: 'string', default: '1h:1d:1w:4w:1y' },
     up: { type: 'boolean', default: false },
   },
@@ -34,15 +37,20 @@ const { values } = parseArgs({
 const minutes = integerOption('minutes', values.minutes, 1, 1_440);
 const apps = integerOption('apps', values.apps, 0, 200);
 const idleSeconds = integerOption('idle-seconds', values['idle-seconds'], 0, 900);
+const quietMinutes = integerOption('quiet-minutes', values['quiet-minutes'], 0, 60);
 parseRetention(values.retention);
 
 const SAMPLES_PER_MINUTE = 2;
 
 const cleanup = createCleanup();
+const deployedApps = createCleanup();
 const signal = stopSignal();
 try {
   await lab.up(3, { log: printLine, signal });
   await startCountingConnections(cleanup);
+  cleanup.add(() => deployedApps.run());
+  await pause(MINUTE_MS, undefined, { signal }); // A new peer releases the memory that its start needed.
+  const fresh = await sampleCluster(signal);
   const containers: string[] = [];
   for (let index = 0; index < apps; index++) containers.push(await deploy(`${index}`, '1m', index % 2 === 0));
   containers.push(await deploy('fast', '5s', values.up));
@@ -55,6 +63,10 @@ try {
   for (const name of containers)
     await runOnNode(MASTER, ['docker', 'exec', name, 'touch', '/tmp/write'], { signal });
   await soak();
+  const busy = await sampleCluster(signal);
+  await deployedApps.run();
+  await pause(quietMinutes * MINUTE_MS, undefined, { signal }); // the period that is measured
+  printLine(`\n${releasedMemoryTable({ fresh, busy, quiet: await sampleCluster(signal) }, quietMinutes)}`);
 } finally {
   await cleanup.run();
 }
@@ -80,7 +92,7 @@ async function deploy(suffix: string, interval: string, hasSets: boolean): Promi
       services: { writer },
       volumes: Object.fromEntries(volumes.map((each) => [each, labels])),
     },
-    cleanup,
+    deployedApps,
     signal,
   );
   printLine(`deployed ${name}`);

@@ -117,3 +117,23 @@ export function idleVolumesTable(before: SoakSample, after: SoakSample): string 
     ],
   );
 }
+
+const MAX_MEMORY_RATIO = 1.2;
+
+/** Returns each peer's memory when new, under load, and some minutes after the apps were removed. */
+export function releasedMemoryTable(
+  { fresh, busy, quiet }: Record<'fresh' | 'busy' | 'quiet', SoakSample>,
+  quietMinutes: number,
+): string {
+  const rows = (['master', 'slave', 'control'] as const).map((node) => {
+    const ratio = quiet[node].memoryKib / fresh[node].memoryKib;
+    const sizes = [fresh, busy, quiet].map((sample) => (sample[node].memoryKib / 1024).toFixed(0));
+    const isSameProcess = quiet[node].peerPid === fresh[node].peerPid;
+    return [node, ...sizes, ratio.toFixed(2), verdict(isSameProcess && ratio <= MAX_MEMORY_RATIO)];
+  });
+  const after = `After ${quietMinutes} quiet minutes`;
+  return markdown(
+    ['Peer memory (MiB)', 'New', 'Under load', after, 'Ratio', `At most ${MAX_MEMORY_RATIO}`],
+    rows,
+  );
+}
