@@ -31,11 +31,8 @@ export interface ChangeTimes {
    * response.
    */
   times: number[];
-  /**
-   * The average CPU time of the process per change, in milliseconds, including its work after the
-   * response.
-   */
-  cpu: number;
+  /** For each change, the CPU time of the process in milliseconds, including its work after the response. */
+  cpu: number[];
 }
 
 export async function measureChanges(
@@ -46,7 +43,7 @@ export async function measureChanges(
   signal: AbortSignal,
 ): Promise<ChangeTimes> {
   const times: number[] = [];
-  let cpu = 0;
+  const cpu: number[] = [];
   for (let index = 0; index < samples; index++) {
     await stage.check();
     const before = await cpuOf(pid);
@@ -57,9 +54,9 @@ export async function measureChanges(
     times.push(performance.now() - startedAt);
     await pause(SPACING_MS, undefined, { signal });
     await waitUntilIdle(pid, signal);
-    cpu += (await cpuOf(pid)) - before;
+    cpu.push(((await cpuOf(pid)) - before) * 1000);
   }
-  return { times, cpu: (cpu * 1000) / samples };
+  return { times, cpu };
 }
 
 /**

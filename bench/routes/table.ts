@@ -19,7 +19,7 @@ export interface Changes extends ChangeTimes {
 export function changesTable(results: readonly Changes[]): string {
   const kinds: Record<ChangeKind, string> = { map: 'only the map', caddy: 'Caddy too' };
   return markdown(
-    ['by', 'apps', 'what changes', 'samples', 'p50', 'p99', 'longest', 'CPU a change'],
+    ['by', 'apps', 'what changes', 'samples', 'p50', 'p99', 'longest', 'CPU (median)'],
     results.map(({ by, apps, kind, times, cpu }) => [
       by,
       `${apps}`,
@@ -28,7 +28,7 @@ export function changesTable(results: readonly Changes[]): string {
       ms(median(times)),
       ms(quantile(times, 0.99)),
       ms(Math.max(...times)),
-      ms(cpu),
+      ms(median(cpu)),
     ]),
   );
 }

@@ -1,7 +1,7 @@
 import { readlink } from 'node:fs/promises';
 import { connect as connectSocket } from 'node:net';
 import { basename, join } from 'node:path';
-import { connect } from 'node:tls';
+import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { issuerNameOf } from '../../proxy/certificates/x509.ts';
 
@@ -23,6 +23,9 @@ interface CaddyTlsSockets {
 }
 
 const HANDSHAKE_TIMEOUT_MS = 5_000;
+
+/** All probes share one context, because creating it is a third of the cost of a probe. */
+let secureContext: SecureContext | undefined;
 
 /**
  * Returns the certificate that Caddy serves for a host, or null if it has none.
@@ -49,8 +52,9 @@ export async function probeServedCertificate(
 function handshake(socket: string, host: string, signal: AbortSignal): Promise<ServedCertificate | null> {
   const limit = AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS)]);
   const transport = connectSocket({ path: socket, signal: limit });
+  secureContext ??= createSecureContext({ ca: [] });
   // Nothing is sent over the connection, and an expired certificate must be readable.
-  const tls = connect({ socket: transport, servername: host, rejectUnauthorized: false });
+  const tls = connect({ socket: transport, servername: host, secureContext, rejectUnauthorized: false });
   return new Promise<ServedCertificate | null>((resolve, reject) => {
     tls.once('secureConnect', () => {
       const leaf = tls.getPeerX509Certificate();
