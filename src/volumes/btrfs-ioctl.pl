@@ -1,4 +1,4 @@
-# Makes the BTRFS ioctls that Node.js cannot make. See btrfs-ioctl.ts. It changes no subvolume.
+# Makes the BTRFS ioctls that Node.js cannot make. See btrfs-ioctl.ts.
 #
 # A request is one line: an operation, a directory in hex, and arguments, separated by spaces.
 # A response is one line of JSON: an array, or {"errno", "message"}.
@@ -6,6 +6,7 @@
 use strict;
 
 my ($SYNC, $TREE_SEARCH_V2, $INO_LOOKUP) = (0x9408, 0xc0709411, 0xd0009412);
+my ($SNAP_CREATE_V2, $SUBVOL_RDONLY) = (0x50009417, 2);
 my ($GETFLAGS, $NOCOW) = (0x80086601, 0x00800000);
 my ($ROOT_TREE, $TOP_LEVEL, $ROOT_INODE, $ROOT_ITEM, $ROOT_BACKREF, $ROOT_REF) = (1, 5, 256, 132, 144, 156);
 
@@ -61,6 +62,12 @@ sub describe {
     map { $_ ? 'true' : 'false' } $flags & 1, $items[-2] == $ROOT_REF;
 }
 
+# With the dot, only a directory can be opened. A named pipe would block.
+sub open_directory {
+  open my $handle, '<', pack('H*', $_[0]) . '/.' or fail;
+  return $handle;
+}
+
 my %operations = (
   show => sub { describe $_[0], (look_up $_[0], 0, $ROOT_INODE)[0] },
   describe => sub {
@@ -89,17 +96,20 @@ my %operations = (
     ioctl $_[0], $GETFLAGS, $flags or fail;
     return unpack('L', $flags) & $NOCOW ? 'true' : 'false';
   },
+  snapshot => sub {
+    my ($handle, $name, $source, $readonly) = @_;
+    my $from = open_directory $source;
+    my $args = pack 'q x8 Q x32 Z4040', fileno $from, $readonly ? $SUBVOL_RDONLY : 0, pack 'H*', $name;
+    ioctl $handle, $SNAP_CREATE_V2, $args or fail;
+    return;
+  },
   sync => sub { ioctl $_[0], $SYNC, 0 or fail; return },
 );
 
 $| = 1;
 while (my $line = <STDIN>) {
   my ($operation, $directory, @arguments) = split ' ', $line;
-  my $response = eval {
-    # With the dot, only a directory can be opened. A named pipe would block.
-    open my $handle, '<', pack('H*', $directory) . '/.' or fail;
-    '[' . join(',', $operations{$operation}->($handle, @arguments)) . ']';
-  };
+  my $response = eval { '[' . join(',', $operations{$operation}->(open_directory($directory), @arguments)) . ']' };
   my $error = ref $@ ? $@ : { errno => 0, message => $@ };
   print $response // qq({"errno":$error->{errno},"message":) . quoted($error->{message}) . '}', "\n";
 }

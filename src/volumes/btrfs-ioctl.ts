@@ -1,10 +1,11 @@
 // `btrfs subvolume show` and `list` read every subvolume of the file system, even to describe one.
-// The kernel can look up a single one, but only through ioctls, which btrfs-ioctl.pl makes.
+// The kernel can look up a single one, but only through ioctls, which btrfs-ioctl.pl makes. It also
+// creates snapshots, because starting `btrfs` for each volume would prolong an app's freeze.
 import { constants } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CoveyError } from '../lib/errors.ts';
-import { createCoprocess } from './coprocess.ts';
+import { createCoprocess, createCoprocessPool } from './coprocess.ts';
 
 /** The BTRFS metadata of a subvolume. UUIDs are in lower case, with dashes. */
 export interface SubvolumeMetadata {
@@ -40,14 +41,20 @@ interface IoctlResults {
   changed: boolean;
   /** Whether copy-on-write is disabled for the directory. */
   nocow: boolean;
+  /** Creates a snapshot in the directory. Takes its name, the source's path, and 1 for read-only. */
+  snapshot: never;
   sync: never;
 }
 
 const PROGRAM = fileURLToPath(new URL('./btrfs-ioctl.pl', import.meta.url));
 
 const queries = createCoprocess('perl', [PROGRAM]);
-/** A sync can take seconds, and must not delay the queries. */
-const syncs = createCoprocess('perl', [PROGRAM]);
+/** These can take seconds, and must not delay the queries or each other. */
+const changes = createCoprocessPool('perl', [PROGRAM]);
+const CHANGE_LABELS: Partial<Record<keyof IoctlResults, string>> = {
+  snapshot: 'Creating a snapshot in',
+  sync: 'Syncing',
+};
 
 /** Errors: `not-found` if the directory does not exist, `failed`, and those of `Coprocess`. */
 export async function btrfsIoctl<Operation extends keyof IoctlResults>(
@@ -59,9 +66,9 @@ export async function btrfsIoctl<Operation extends keyof IoctlResults>(
   const words = [resolve(directory), ...args].map((each) =>
     typeof each === 'string' ? Buffer.from(each).toString('hex') : each,
   );
-  const isSync = operation === 'sync';
-  const label = `${isSync ? 'Syncing' : 'Reading the BTRFS metadata of'} ${directory}`;
-  const line = await (isSync ? syncs : queries)([operation, ...words].join(' '), { label, signal });
+  const change = CHANGE_LABELS[operation];
+  const label = `${change ?? 'Reading the BTRFS metadata of'} ${directory}`;
+  const line = await (change ? changes : queries)([operation, ...words].join(' '), { label, signal });
   const response: IoctlResults[Operation][] | { errno: number; message: string } = JSON.parse(line);
   if (Array.isArray(response)) return response;
   const code = response.errno === constants.errno.ENOENT ? 'not-found' : 'failed';

@@ -1,6 +1,6 @@
 import { lstat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { type CommandResult, runCommand } from '../lib/command.ts';
+import { abortError, type CommandResult, runCommand } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
 import { btrfsIoctl, type SubvolumeEntry, type SubvolumeMetadata } from './btrfs-ioctl.ts';
@@ -66,7 +66,10 @@ export async function snapshotSubvolume(
 ): Promise<void> {
   await assertSubvolume(source);
   if (await lstatOrNull(target)) throw new CoveyError('conflict', `${target} already exists.`);
-  await btrfs(['subvolume', 'snapshot', ...(readonly ? ['-r'] : []), source, target], { signal });
+  if (signal?.aborted) throw abortError(signal, `The snapshot of ${source}`);
+  const args = [path.basename(target), path.resolve(source), Number(readonly)];
+  // An abort cannot stop the kernel, so this waits for the outcome, which a cleanup may then undo.
+  await btrfsIoctl('snapshot', path.dirname(target), args, undefined);
 }
 
 /** Returns true for the root of a BTRFS subvolume, and false for any other or a missing path. */

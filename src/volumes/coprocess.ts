@@ -20,29 +20,64 @@ interface PendingRequest {
   reject(error: CoveyError): void;
 }
 
+type Program = ReturnType<typeof startProgram>;
+
+const TIMEOUT_MS = 300_000;
+
+/** This is longer than the default interval of replication, which therefore starts no process. */
+const IDLE_MS = 60_000;
+
 /**
  * Wraps a program that responds to each line of input with one line, and exits at the end of its
  * input. The program starts with the first request, and again after it has exited or timed out.
  */
-export function createCoprocess(file: string, args: readonly string[], timeoutMs = 300_000): Coprocess {
-  let running: ReturnType<typeof startProgram> | undefined;
-  return async (line, { label, signal }) => {
-    if (signal?.aborted) throw abortError(signal, label);
+export function createCoprocess(file: string, args: readonly string[], timeoutMs = TIMEOUT_MS): Coprocess {
+  let running: Program | undefined;
+  return async (line, options) => {
+    if (options.signal?.aborted) throw abortError(options.signal, options.label);
     if (!running?.isAlive()) running = startProgram(file, args);
-    const program = running;
-    const { promise, resolve, reject } = Promise.withResolvers<string>();
-    const onAbort = () => signal && reject(abortError(signal, label));
-    signal?.addEventListener('abort', onAbort);
-    // Only this timer keeps the event loop alive, so an idle program never prevents an exit.
-    const timer = setTimeout(() => program.stop((each) => commandTimeout(each, timeoutMs)), timeoutMs);
+    return await request(running, line, options, timeoutMs);
+  };
+}
+
+/** Like `createCoprocess`, but each concurrent request has its own process. Idle processes exit. */
+export function createCoprocessPool(file: string, args: readonly string[], idleMs = IDLE_MS): Coprocess {
+  const idle: { program: Program; timer: NodeJS.Timeout }[] = [];
+  return async (line, options) => {
+    if (options.signal?.aborted) throw abortError(options.signal, options.label);
+    const reused = idle.pop();
+    clearTimeout(reused?.timer);
+    const program = reused?.program.isAlive() ? reused.program : startProgram(file, args);
     try {
-      program.send(line, { label, resolve, reject });
-      return await promise;
-    } finally {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', onAbort);
+      const response = await request(program, line, options, TIMEOUT_MS);
+      idle.push({ program, timer: setTimeout(program.close, idleMs).unref() });
+      return response;
+    } catch (thrown) {
+      // After an abort, the program is still busy.
+      program.close();
+      throw thrown;
     }
   };
+}
+
+async function request(
+  program: Program,
+  line: string,
+  { label, signal }: Parameters<Coprocess>[1],
+  timeoutMs: number,
+): Promise<string> {
+  const { promise, resolve, reject } = Promise.withResolvers<string>();
+  const onAbort = () => signal && reject(abortError(signal, label));
+  signal?.addEventListener('abort', onAbort);
+  // Only this timer keeps the event loop alive, so an idle program never prevents an exit.
+  const timer = setTimeout(() => program.stop((each) => commandTimeout(each, timeoutMs)), timeoutMs);
+  try {
+    program.send(line, { label, resolve, reject });
+    return await promise;
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', onAbort);
+  }
 }
 
 function startProgram(file: string, args: readonly string[]) {
@@ -80,8 +115,13 @@ function startProgram(file: string, args: readonly string[]) {
   return {
     isAlive: () => isAlive,
     stop,
-    send(line: string, request: PendingRequest): void {
-      pending.push(request);
+    /** Lets the program exit once it has responded. */
+    close(): void {
+      isAlive = false;
+      child.stdin.end();
+    },
+    send(line: string, waiting: PendingRequest): void {
+      pending.push(waiting);
       child.stdin.write(`${line}\n`);
     },
   };
