@@ -45,15 +45,16 @@ RUN if [ -e package-lock.json ]; then npm pack --loglevel=error && tar -xzf cove
 
 FROM deps AS peer
 COPY --from=package /covey/package ./
-# Volume data passes through short-lived buffers. A small young generation frees them before they
-# trigger a full garbage collection. With a single malloc arena, the memory is released no matter
-# which thread frees it. See bench/README.md.
+# Volume data passes through short-lived buffers. A small young generation frees them early, which
+# keeps malloc's heap small. With a single malloc arena, the memory is released no matter which
+# thread frees it. See bench/README.md.
 ENV MALLOC_ARENA_MAX=1
 # Makes the CLI reject commands that would mistake this image's files for the user's.
 ENV IN_COVEY_IMAGE=1
 # Fill the compile cache at build time instead of at every start. Exit status 78 means that the
 # modules were loaded and the settings file is missing.
 ENV NODE_COMPILE_CACHE=/app/.compiled
-RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 --expose-gc dist/peer.js; [ $? -eq 78 ]
+RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 --no-sparkplug --expose-gc dist/peer.js; [ $? -eq 78 ]
+# --no-sparkplug turns off V8's baseline compiler, whose code is never freed.
 # --expose-gc lets an idle peer shrink its heap (src/peer/idle-gc.ts).
-ENTRYPOINT ["tini", "--", "node", "--max-semi-space-size=1", "--expose-gc", "dist/peer.js"]
+ENTRYPOINT ["tini", "--", "node", "--max-semi-space-size=1", "--no-sparkplug", "--expose-gc", "dist/peer.js"]

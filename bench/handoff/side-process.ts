@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
+import { PEER_NODE_OPTIONS } from '../routes/peer.ts';
 
 /** A running side of a transfer (side-main.ts). Disposing it closes its input and waits for its exit. */
 interface SideProcess extends AsyncDisposable {
@@ -15,7 +16,7 @@ const TIMEOUT_MS = 30 * 60_000;
 
 /** Starts a side with the Node.js options of a peer (see the Dockerfile), and those of this process. */
 export function startSide(prefix: string[], args: string[], signal: AbortSignal): SideProcess {
-  const node = [process.execPath, '--max-semi-space-size=1', ...process.execArgv];
+  const node = [process.execPath, ...PEER_NODE_OPTIONS, ...process.execArgv];
   const [file = '', ...rest] = [...prefix, ...node, PROGRAM, ...args];
   const child = execa(file, rest, {
     env: { MALLOC_ARENA_MAX: '1' },

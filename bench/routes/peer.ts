@@ -12,7 +12,7 @@ import { SELF } from './records.ts';
 const ROOT = join(import.meta.dirname, '../..');
 
 /** The Node.js options of the Dockerfile. */
-export const PEER_NODE_OPTIONS = ['--max-semi-space-size=1', '--expose-gc'];
+export const PEER_NODE_OPTIONS = ['--max-semi-space-size=1', '--no-sparkplug', '--expose-gc'];
 
 /**
  * Runs the bundled peer as the Dockerfile does. The options of this process, such as `--cpu-prof`,

@@ -8,6 +8,11 @@ const CHECK_INTERVAL_MS = 10_000;
 const IDLE_CPU_SHARE = 0.05;
 /** A collection takes time in proportion to the heap, so the threshold is a ratio. */
 const MAX_HEAP_GROWTH = 1.35;
+/**
+ * An idle peer also collects after this many checks. A collection returns the free pages that past
+ * work has left, and V8 discards the bytecode of a function only after several collections without a call.
+ */
+export const MAX_CHECKS_BETWEEN_COLLECTIONS = 12;
 
 /** The state of the process. Tests replace it. */
 export interface HeapRuntime {
@@ -27,18 +32,22 @@ const nodeRuntime: HeapRuntime = {
   collect: () => globalThis.gc?.({ type: 'major', flavor: 'last-resort' }),
 };
 
-/** Returns a periodic check that collects garbage if the heap has grown and the peer is idle. */
+/** Returns a periodic check that collects garbage if the peer is idle and a collection is due. */
 export function createIdleCollector(
   { cpuMs, heapBytes, collect }: HeapRuntime,
   isHoldingRequests: () => boolean,
 ): () => void {
   let lastCpuMs = cpuMs();
   let liveBytes = 0;
+  let checks = 0;
   return () => {
     const isIdle = cpuMs() - lastCpuMs < IDLE_CPU_SHARE * CHECK_INTERVAL_MS && !isHoldingRequests();
     liveBytes = Math.min(liveBytes, heapBytes());
-    if (isIdle && heapBytes() > liveBytes * MAX_HEAP_GROWTH) {
+    checks += 1;
+    const isDue = heapBytes() > liveBytes * MAX_HEAP_GROWTH || checks >= MAX_CHECKS_BETWEEN_COLLECTIONS;
+    if (isIdle && isDue) {
       collect();
+      checks = 0;
       liveBytes = heapBytes();
     }
     lastCpuMs = cpuMs();

@@ -1,5 +1,5 @@
-import { expect, it } from 'vitest';
-import { createIdleCollector } from '../../../src/peer/idle-gc.ts';
+import { expect, it, vi } from 'vitest';
+import { createIdleCollector, MAX_CHECKS_BETWEEN_COLLECTIONS } from '../../../src/peer/idle-gc.ts';
 
 it.each([
   ['collects garbage if the peer is idle and its heap has grown', { cpuMs: 100, heapBytes: 140 }, 100],
@@ -20,4 +20,11 @@ it.each([
   Object.assign(state, later);
   check();
   expect(state.heapBytes).toBe(expectedBytes);
+});
+
+it('an idle peer collects garbage at intervals, even if its heap does not grow', () => {
+  const collect = vi.fn();
+  const check = createIdleCollector({ cpuMs: () => 0, heapBytes: () => 100, collect }, () => false);
+  for (let index = 0; index <= 2 * MAX_CHECKS_BETWEEN_COLLECTIONS; index++) check();
+  expect(collect).toHaveBeenCalledTimes(3);
 });
