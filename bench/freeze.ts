@@ -74,6 +74,8 @@ async function deployApp(interval: string) {
 
   async function measureRound(): Promise<void> {
     await onEachDatabase('start');
+    // Unwritten data from the setup or the previous round would stall this one.
+    await runOnNode(MASTER, ['sh', '-c', 'sync; sync'], { signal });
     // With a fixed rate, pgbench counts a transaction's latency from the time at which it was due.
     const load = [`--time=${seconds}`, `--rate=${rate}`, '--client=4', '--log', '--log-prefix=/tmp/latency'];
     const [, frozen] = await Promise.all([onEachDatabase('load', ...load), sampleFreezes(name)]);

@@ -3,7 +3,8 @@
 // lab and has the same requirements.
 // Usage: `npm run bench:import -- [--size MB] [--scatter]`
 // docs/design/benchmarks.md explains the table that it prints.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,8 +15,8 @@ import { type PlainHost, startPlainHost } from '../lab/plain-host.ts';
 import { pipe, run, step, until } from '../lab/run.ts';
 import { images, names, root } from '../lab/settings.ts';
 import { APP_PREFIX } from '../src/app/keys.ts';
-import { dockerTools } from '../test/support/docker-tools.ts';
 import { markdown } from './markdown.ts';
+import { operatorEnvironment } from './operator.ts';
 
 const { values } = parseArgs({
   options: { size: { type: 'string', default: '5000' }, scatter: { type: 'boolean', default: false } },
@@ -157,17 +158,7 @@ async function removeApp(): Promise<void> {
 }
 
 async function measureImport(old: PlainHost, home: string): Promise<Downtime> {
-  const tls = join(home, 'tls');
-  await mkdir(tls);
-  for (const name of ['ca.pem', 'operator.pem', 'operator.key'])
-    await writeFile(join(tls, name), await onMaster(['cat', `/etc/covey/tls/${name}`]), { mode: 0o600 });
-  const env = {
-    PATH: `${old.programs}:${process.env.PATH}`,
-    HOME: home,
-    DOCKER_CONFIG: (await dockerTools()).dockerConfig,
-    COVEY_TLS_DIR: tls,
-    COVEY_PEERS: `${await lab.address('node1')}:7700`,
-  };
+  const env = { ...(await operatorEnvironment(home)), PATH: `${old.programs}:${process.env.PATH}` };
   const args = [
     'import',
     `${old.destination}:${DIRECTORY}`,
@@ -203,7 +194,9 @@ try {
   const plain = await step(print, 'stop, copy and start: done', () => measurePlainCopy(old));
   await removePlainCopy();
   await startWrites(old);
+  const startedAt = performance.now();
   const imported = await step(print, 'covey app import: done', () => measureImport(old, home));
+  const totalRatio = (performance.now() - startedAt) / plain.copyMs;
   const rows = await assertSameRows(old);
 
   const row = (name: string, { stopMs, copyMs, startMs, downtimeMs }: Downtime) => [
@@ -214,6 +207,7 @@ try {
   print(`\n${markdown([`${values.size} MB`, 'stop', 'copy', 'start', 'downtime'], table)}`);
   const ratio = imported.downtimeMs / plain.downtimeMs;
   print(`\nratio: ${ratio.toFixed(2)} (target: at most ${TARGET_RATIO}). All ${rows} rows were imported.`);
+  print(`The whole import took ${totalRatio.toFixed(2)} times as long as rsync.`);
 } finally {
   await Promise.all([old.remove(), removeApp(), removePlainCopy()]);
   await rm(home, { recursive: true, force: true });
