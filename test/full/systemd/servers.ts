@@ -139,16 +139,16 @@ export const siteCa = async () => (await covey(['ca', 'root'])).stdout;
  */
 export async function underLoad(
   work: () => Promise<unknown>,
-  { siteRoot = undefined, ...options } = {},
+  { siteRoot = undefined, host = HOST, ...options } = {},
 ): Promise<void> {
   const ca = siteRoot ?? (await siteCa());
   const settings = { timeoutMs: 90_000, prefix: `${Date.now()}-`, ...options };
-  const client = startClient({ host: HOST, ca, dnsServer: dns.server }, 400, settings);
+  const client = startClient({ host, ca, dnsServer: dns.server }, 400, settings);
   await work().finally(client.stop);
   console.error(`${client.acknowledged().length} rows were acknowledged.`);
   const { body } = await requestSite({
     via: addresses[(await placement()).master],
-    host: HOST,
+    host,
     path: '/notes',
     ca,
   });

@@ -1,13 +1,9 @@
-// A rolling upgrade of a cluster that the CLI of the previous release has set up.
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+// A rolling upgrade of a cluster that the CLI of version 0.2.0 has set up.
+
 import { beforeAll, expect, it } from 'vitest';
-import { withCheckout } from '../../../lab/past-peer.ts';
-import { RELEASES } from '../../../lab/releases.ts';
-import { pipe, run } from '../../../lab/run.ts';
-import { images, serviceImages } from '../../../lab/settings.ts';
+import { images } from '../../../lab/settings.ts';
 import { version } from '../../../src/lib/version.ts';
-import { install, tempDir } from '../../integration/peer/installed.ts';
+import { initClusterAt } from './released-cluster.ts';
 import {
   addresses,
   covey,
@@ -44,35 +40,8 @@ const WITH_LOCAL_VOLUME = JSON.stringify({
   volumes: { files: {} },
 });
 
-const installRelease = () =>
-  withCheckout(RELEASES['0.2.0'], undefined, async (checkout) => {
-    const tags = serviceImages(await readFile(join(checkout, 'docker-compose.yml'), 'utf8'));
-    for (const [service, tag] of Object.entries(tags)) await machines.mirror(images[service], tag);
-    await run(['npm', 'ci', '--ignore-scripts', '--no-audit'], { cwd: checkout });
-    const output = await run(['npm', 'pack', '--pack-destination', tempDir], { cwd: checkout });
-    return install(join(tempDir, output.split('\n').at(-1)), 'release');
-  });
-
 beforeAll(async () => {
-  const program = await installRelease();
-  await must(['cluster', 'init', 'root@server1', '--certificates', 'internal', '--store-size', '3G'], {
-    program,
-  });
-  const ssh = join(machines.programs, 'ssh');
-  for (const server of SERVERS.slice(1)) {
-    // That release would build the same image on each server.
-    await machines.on(
-      server,
-      'sh',
-      '-c',
-      'apt-get update && apt-get install -y --no-install-recommends docker.io docker-cli',
-    );
-    await pipe(
-      [ssh, 'root@server1', 'docker', 'save', images.peer],
-      [ssh, `root@${server}`, 'docker', 'load'],
-    );
-    await must(['cluster', 'add', `root@${server}`, '--store-size', '3G'], { program });
-  }
+  const program = await initClusterAt('0.2.0');
   const book = await machines.publish('book', { 'docker-compose.yml': BOOK });
   await must(['deploy', book, 'master', '--master', 'server1', '--slave', 'server2'], { program });
   const local = await machines.publish('local', { 'docker-compose.yml': WITH_LOCAL_VOLUME });
