@@ -169,7 +169,12 @@ async function measureImport(old: PlainHost, home: string): Promise<Downtime> {
     '--json',
   ];
   const output = await run([process.execPath, join(root, 'bin/covey'), ...args], { env, cwd: home });
-  return JSON.parse(output.split('\n').at(-1) ?? '').imported.downtime;
+  const lines = output.split('\n').map((line) => JSON.parse(line));
+  for (const { round } of lines.filter((line) => 'round' in line))
+    print(
+      `round ${round.number}: ${round.files} files, ${round.bytes} bytes, ${Math.round(round.elapsedMs)} ms`,
+    );
+  return lines.at(-1).imported.downtime;
 }
 
 /** The old server has every row that it has acknowledged, so the imported one must have the same. */

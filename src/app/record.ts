@@ -261,14 +261,12 @@ export function assertNoVolumeLost(
 ): void {
   const lost = volumes.filter((volume) => used.includes(volume) && !present.includes(volume));
   if (lost.length === 0) return;
-  const remedy = slave
-    ? `Stop covey-peer and covey-consul on ${master} and fail over to ${slave} with \`covey failover now ${name}\`, which loses the writes since the last replication, or restore`
-    : 'Restore';
+  const replica = slave ? `, or the replica on ${slave},` : '';
   const creations = lost.map(
     (volume) => `docker volume create --driver anybox/buttervolume:latest --opt empty=true ${volume}`,
   );
   const noun = lost.length === 1 ? 'volume' : 'volumes';
   throw new CoveyError('refused', `The master ${master} has lost ${noun} ${lost.join(', ')}.`, {
-    hint: `${remedy} a snapshot on ${master} with \`covey snapshot restore ${name}\`. To start with an empty volume instead, run \`${creations.join(' && ')}\` on ${master}.`,
+    hint: `Restore the newest snapshot${replica} with \`covey snapshot restore ${name}\`. To start with an empty volume instead, run \`${creations.join(' && ')}\` on ${master}.`,
   });
 }

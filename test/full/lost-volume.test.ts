@@ -45,7 +45,7 @@ it('an app whose volume is lost is not started without its data, and starts once
       ...['node3', 'deploy', app.http, 'master', '--master', master, '--slave', 'node2', '--wait'],
     );
     expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining(message)]);
-    expect(stderr).toContain('covey failover now');
+    expect(stderr).toContain('the replica on node2');
   }
   expect(await record(app.name)).toEqual(before);
   expect(await resourcesOn(app, 'node1')).toMatchObject({ containers: 0, volumes: 0 });
@@ -56,4 +56,27 @@ it('an app whose volume is lost is not started without its data, and starts once
     ({ status }) => status === 200,
   );
   expect(page.body).toBe('text=one\n');
+});
+
+it("a lost volume without a snapshot on its master is restored from the slave's replica", async () => {
+  const volume = `${app.project}_data`;
+  await postNote('node2', HOST, 'two');
+  await eventually(
+    () => must('node2', 'sh', '-c', 'cat "$0"/snapshots/"$1"@*/notes', STORE, volume),
+    (notes) => notes.includes('text=two'),
+    120_000,
+  );
+  await must('node1', 'docker', 'kill', 'covey-peer');
+  await must('node1', 'docker', 'rm', '--force', `${app.project}-web-1`);
+  const script = 'btrfs subvolume delete "$0"/volumes/"$1" "$0"/snapshots/"$1"@*';
+  await must('node1', 'sh', '-c', script, STORE, volume);
+  await must('node1', 'docker', 'start', 'covey-peer');
+  await eventually(
+    () => covey('node3', 'status'),
+    ({ stdout }) => stdout.includes(`has lost volume ${volume}`),
+  );
+
+  await must('node3', 'covey', 'snapshot', 'restore', app.name, '--yes', '--wait');
+  const page = await requestVia('node3', { host: HOST, path: '/notes' });
+  expect(page).toMatchObject({ status: 200, body: 'text=one\ntext=two\n' });
 });

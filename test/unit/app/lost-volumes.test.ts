@@ -15,11 +15,11 @@ describe('assertNoVolumeLost', () => {
   it.each([
     [
       'n2',
-      /^Stop covey-peer and covey-consul on n1 and fail over to n2 with `covey failover now shop`.*, or restore a snapshot.* `docker volume create .* --opt empty=true db` on n1\.$/,
+      /^Restore the newest snapshot, or the replica on n2, with `covey snapshot restore shop`\. .* `docker volume create .* --opt empty=true db` on n1\.$/,
     ],
     [
       null,
-      /^Restore a snapshot on n1 with `covey snapshot restore shop`\. .* `docker volume create .* --opt empty=true db` on n1\.$/,
+      /^Restore the newest snapshot with `covey snapshot restore shop`\. .* `docker volume create .* --opt empty=true db` on n1\.$/,
     ],
   ])('names the lost volume and how to recover it, with slave %s', (slave, hint) => {
     expect(() =>
