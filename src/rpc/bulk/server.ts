@@ -25,7 +25,7 @@ export const MAX_WAITING_STREAMS = 64;
 const CANCELLATION_GRACE_MS = 1_000;
 
 /** The server's side of a call's bulk stream. Disposing it closes the stream. */
-export interface AcceptedBulkStream extends Disposable {
+interface AcceptedBulkStream extends Disposable {
   /** Aborts with the call's signal, or with `unavailable` if the stream is lost. */
   signal: AbortSignal;
   /** Yields the requests. Errors: the signal's reason, and `invalid`. */
