@@ -1,10 +1,12 @@
 // A rolling upgrade of a cluster that uses the features of 0.3.0. Each test continues with the state
 // of the previous one.
+
 import { randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, it, vi } from 'vitest';
 import { requestSite } from '../../../lab/http-client.ts';
+import { run } from '../../../lab/run.ts';
 import { version } from '../../../src/lib/version.ts';
 import { tempDir } from '../../integration/peer/installed.ts';
 import { initClusterAt } from './released-cluster.ts';
@@ -43,7 +45,6 @@ const PLACEMENTS = [
 
 let program: string;
 
-const shell = (server: string, script: string) => machines.on(server, 'sh', '-ec', script);
 const requestNotes = async (request = {}) =>
   requestSite({ via: addresses.server2, host: HOST, path: '/notes', ca: await siteCa(), ...request });
 
@@ -52,18 +53,23 @@ const untilFailoverIsReady = () =>
     .poll(async () => (await query('status')).risks, WAIT)
     .toMatchObject(PLACEMENTS.map(() => ({ failover: 'automatic' })));
 
+/** The store is a directory on server2, which the nodes reach with the cluster's SSH key. */
 async function setUpBackups(): Promise<void> {
-  await shell(
-    'server2',
-    'mkdir /srv/backups; { echo; ssh-keygen -y -f /etc/covey/ssh/id; } >> /etc/ssh/authorized_keys',
-  );
-  for (const server of SERVERS)
-    await shell(server, `ssh-keyscan ${addresses.server2} >> /etc/covey/ssh/known_hosts`);
+  const [key, knownHosts] = [join(tempDir, 'backup-key'), join(tempDir, 'known_hosts')];
+  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  const authorize = 'mkdir /srv/backups; printf "\\n%s" "$0" >> /etc/ssh/authorized_keys';
+  await machines.on('server2', 'sh', '-ec', authorize, await readFile(`${key}.pub`, 'utf8'));
+  const hostKey = await machines.on('server2', 'cat', '/etc/ssh/ssh_host_ed25519_key.pub');
+  await writeFile(knownHosts, `${addresses.server2} ${hostKey.split(' ').slice(0, 2).join(' ')}\n`);
+  await must(['config', 'set', 'git.key', '--file', key], { program });
+  await must(['config', 'set', 'git.knownHosts', '--file', knownHosts], { program });
+  const url = `sftp:root@${addresses.server2}:/srv/backups`;
   const rarely = ['--between', '01:00-01:01', '--zone', 'UTC'];
-  await must(['backup-store', `sftp:root@${addresses.server2}:/srv/backups`, ...rarely], {
-    program,
-    input: 'RESTIC_PASSWORD=correct horse battery',
-  });
+  const input = 'RESTIC_PASSWORD=correct horse battery';
+  // The peers apply the settings in the background.
+  await expect
+    .poll(() => must(['backup-store', url, ...rarely], { program, input }), WAIT)
+    .toContain(addresses.server2);
 }
 
 async function expectFileRoundTrip(name: string): Promise<void> {
@@ -77,6 +83,9 @@ async function expectFileRoundTrip(name: string): Promise<void> {
 
 beforeAll(async () => {
   program = await initClusterAt('0.3.0');
+}, LONG_TEST_MS);
+
+it('version 0.3.0 deploys two apps, with a variable, a backup and managed DNS records', async () => {
   const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', `*.${dns.zone}`, '--ttl', '5'];
   await must(['dns', 'set', dns.zone, ...zone], { program, input: dns.credentialsText });
   await writeProject(COMPOSE);
@@ -95,7 +104,7 @@ beforeAll(async () => {
   expect(await requestNotes({ form: { text: 'backed up' } })).toMatchObject({ status: 201 });
   await setUpBackups();
   await must(['backup', 'book'], { program });
-}, LONG_TEST_MS);
+});
 
 it('the new CLI copies files through peers that have no bulk streams', () => expectFileRoundTrip('before'));
 
@@ -114,9 +123,12 @@ it('upgrades all nodes under load without a failed request, a lost row or a fail
   expect((await query('nodes')).nodes).toMatchObject(SERVERS.map((name) => ({ name, version, cordon: '' })));
   expect((await query('apps')).apps).toMatchObject(PLACEMENTS);
   for (const { name } of PLACEMENTS) {
-    const history = await must(['history', name]);
-    expect(history).toContain('move');
-    expect(history).not.toMatch(/failover|takeover/);
+    const { operations } = await query('history', name);
+    const moves = operations.filter(
+      ({ fromMaster, toMaster }) => fromMaster && toMaster && fromMaster !== toMaster,
+    );
+    expect(moves).toMatchObject([{ outcome: 'done' }, { outcome: 'done' }]);
+    expect(operations.filter(({ takeover }) => takeover)).toEqual([]);
   }
   await expect.poll(() => dns.query(HOST), WAIT).toHaveLength(SERVERS.length);
   await expectHealthy();
