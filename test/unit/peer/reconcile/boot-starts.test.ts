@@ -89,7 +89,7 @@ describe('a booting node', () => {
     expect(errors).toEqual([
       expect.objectContaining({
         app: 'foo',
-        msg: expect.stringMatching(/The master n1 has lost volume foo_db\. .*covey failover now/),
+        msg: expect.stringMatching(/The master n1 has lost volume foo_db\. .*covey snapshot restore foo/),
       }),
     ]);
   });
