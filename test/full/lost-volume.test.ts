@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { postNote, resourcesOn } from '../e2e/placement.ts';
 import {
+  composeFile,
   covey,
   deploy,
   destroy,
@@ -18,12 +19,26 @@ const STORE = '/var/lib/buttervolume';
 let app: PublishedApp;
 
 beforeAll(async () => {
-  app = await publish('lost-volume');
+  const driver = '    driver: anybox/buttervolume:latest\n';
+  const compose = composeFile(HOST).replace(driver, `${driver}    labels: { covey.replicate: 5s }\n`);
+  app = await publish('lost-volume', { compose });
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
   await postNote('node2', HOST, 'one');
 });
 afterAll(() => destroy(app.http));
+
+/** Starts the peer of node1, and returns its message about the lost volume once it has logged that. */
+async function startPeerWithout(volume: string): Promise<string> {
+  const message = `The master node1 has lost volume ${volume}`;
+  const startedAt = new Date().toISOString();
+  await must('node1', 'docker', 'start', 'covey-peer');
+  await eventually(
+    () => runOn('node1', ['docker', 'logs', '--since', startedAt, 'covey-peer']),
+    ({ stdout }) => stdout.includes(message),
+  );
+  return message;
+}
 
 it('an app whose volume is lost is not started without its data, and starts once the volume is back', async () => {
   const volume = `${app.project}_data`;
@@ -33,13 +48,7 @@ it('an app whose volume is lost is not started without its data, and starts once
   await must('node1', 'docker', 'rm', '--force', `${app.project}-web-1`);
   await must('node1', 'btrfs', 'subvolume', 'snapshot', '-r', `${STORE}/volumes/${volume}`, snapshot);
   await must('node1', 'btrfs', 'subvolume', 'delete', `${STORE}/volumes/${volume}`);
-  await must('node1', 'docker', 'start', 'covey-peer');
-
-  const message = `The master node1 has lost volume ${volume}`;
-  await eventually(
-    () => runOn('node1', ['docker', 'logs', '--since', '5m', 'covey-peer']),
-    ({ stdout }) => stdout.includes(message),
-  );
+  const message = await startPeerWithout(volume);
   for (const master of ['node1', 'node3']) {
     const { exitCode, stderr } = await covey(
       ...['node3', 'deploy', app.http, 'master', '--master', master, '--slave', 'node2', '--wait'],
@@ -64,17 +73,12 @@ it("a lost volume without a snapshot on its master is restored from the slave's 
   await eventually(
     () => must('node2', 'sh', '-c', 'cat "$0"/snapshots/"$1"@*/notes', STORE, volume),
     (notes) => notes.includes('text=two'),
-    120_000,
   );
   await must('node1', 'docker', 'kill', 'covey-peer');
   await must('node1', 'docker', 'rm', '--force', `${app.project}-web-1`);
   const script = 'btrfs subvolume delete "$0"/volumes/"$1" "$0"/snapshots/"$1"@*';
   await must('node1', 'sh', '-c', script, STORE, volume);
-  await must('node1', 'docker', 'start', 'covey-peer');
-  await eventually(
-    () => covey('node3', 'status'),
-    ({ stdout }) => stdout.includes(`has lost volume ${volume}`),
-  );
+  await startPeerWithout(volume);
 
   await must('node3', 'covey', 'snapshot', 'restore', app.name, '--yes', '--wait');
   const page = await requestVia('node3', { host: HOST, path: '/notes' });
