@@ -46,7 +46,7 @@ export interface WaitingBulkStreams {
   closeAll(): void;
 }
 
-export function createWaitingBulkStreams(claimTimeoutMs = CLAIM_TIMEOUT_MS): WaitingBulkStreams {
+export function createWaitingBulkStreams(): WaitingBulkStreams {
   const waiting = new Map<string, { socket: Socket; timer: NodeJS.Timeout }>();
 
   function remove(ticket: string): Socket | undefined {
@@ -61,7 +61,7 @@ export function createWaitingBulkStreams(claimTimeoutMs = CLAIM_TIMEOUT_MS): Wai
       socket.on('error', () => undefined); // An error closes the socket, which is handled instead.
       if (waiting.size >= MAX_WAITING_STREAMS) return void socket.destroy();
       const ticket = randomBytes(TICKET_BYTES / 2).toString('hex');
-      const timer = setTimeout(() => remove(ticket)?.destroy(), claimTimeoutMs);
+      const timer = setTimeout(() => remove(ticket)?.destroy(), CLAIM_TIMEOUT_MS);
       waiting.set(ticket, { socket, timer });
       socket.once('close', () => remove(ticket));
       socket.write(ticket);
