@@ -5,19 +5,12 @@ import { CoveyError } from '../../lib/errors.ts';
 import { isJsonObject } from '../../lib/json.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { RELAY_VARIABLE } from '../../render/caddy.ts';
-import { POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import type { CaddyAdminResponse } from './admin.ts';
 import { type CaddyConfig, caddyConfigSchema } from './config-schema.ts';
-import {
-  type HoldRoutePaths,
-  IS_POSTED_POLL,
-  namedHoldRoutes,
-  namedRelayRoute,
-  repeatRoute,
-} from './hold-routes.ts';
+import { entryRoute } from './entry-route.ts';
+import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, repeatRoute } from './hold-routes.ts';
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
-import { closingEntryRoute } from './pools.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { trustSettings } from './trusted-proxies.ts';
@@ -148,49 +141,6 @@ export function caddyListenAddresses({ apps }: CaddyConfig): string[] {
 }
 
 /**
- * A server that is shutting down adds `Connection: close` to each response. HTTP/1.1 clients
- * reconnect, and HTTP/2 clients do so after their current requests. Protocol upgrades, such as
- * WebSockets, are excluded.
- */
-const closeOnShutdown = {
-  match: [{ vars: { '{http.shutting_down}': ['true'] } }],
-  handle: [
-    {
-      handler: 'headers',
-      response: { deferred: true, require: { status_code: [2, 3, 4, 5] }, set: { Connection: ['close'] } },
-    },
-  ],
-};
-
-/**
- * Marks streams, which stay open indefinitely and which clients reopen automatically. A POST, a
- * request that also accepts other content types and an upgrade to HTTP/2 are ordinary requests.
- */
-const markStreams = {
-  match: [
-    { header: { Upgrade: ['websocket', 'WebSocket'] } },
-    { method: ['GET'], header: { Accept: ['text/event-stream'] } },
-  ],
-  handle: [{ handler: 'vars', [STREAM_DOT_VARIABLE]: '.', [POLL_DOT_VARIABLE]: '.' }],
-};
-
-/**
- * The URLs with which common protocols wait for an event: `timeout` (Matrix), `wait` (Consul),
- * `transport=polling` (Socket.IO), and paths or values such as `longpoll` and `/poll`.
- */
-const LONG_POLL_URL =
-  '[?&](?:(?:timeout|wait)=[1-9]|transport=polling)|long[-_]?[pP]oll|/poll(?:ing)?/?(?:[?]|$)';
-
-/** Marks the long polls that may be repeated after a stop, so that a drain need not wait for them. */
-const markLongPolls = {
-  match: [
-    { method: ['GET'], vars_regexp: { '{http.request.uri}': { pattern: LONG_POLL_URL } } },
-    IS_POSTED_POLL,
-  ],
-  handle: [{ handler: 'vars', [POLL_DOT_VARIABLE]: '.' }],
-};
-
-/**
  * When Caddy compresses a response, it appends the encoding to the ETag, but it strips that suffix
  * only from `If-None-Match`. Strip it from `If-Match` too, or the app would reject a conditional
  * write because of an unknown ETag.
@@ -210,7 +160,6 @@ const traitsOf = memoizeByObject((route: object) => {
   return {
     compresses: text.includes('"handler":"encode"'),
     namesSocket: text.includes('.sock"'),
-    countsPolls: text.includes(POLL_DOT_VARIABLE),
     relays: text.includes(RELAY_VARIABLE),
     isProtected: hasProtectionMarker(text),
   };
@@ -227,17 +176,6 @@ function withSelfDialsInSlot(
     key === 'dial' && typeof value === 'string' && own.has(value) ? socketInSlot(value, slot) : value;
   return routes.map((each) => (traitsOf(each).namesSocket ? JSON.parse(JSON.stringify(each), moved) : each));
 }
-
-/** `example.com.` is the same host as `example.com`. This precedes every route that matches a host. */
-const removeFinalDot = {
-  match: [{ vars_regexp: { '{http.request.host}': { pattern: '[^.][.]$' } } }],
-  handle: [
-    {
-      handler: 'headers',
-      request: { replace: { Host: [{ search_regexp: '[.](:[0-9]*)?$', replace: '$1' }] } },
-    },
-  ],
-};
 
 /** The options for `prepareCaddyConfig`. */
 export interface CaddyLoadOptions {
@@ -313,11 +251,7 @@ export function prepareCaddyConfig(
     const listen = server.listen.map((address) => socketInSlot(address, slot));
     const limits = hasIdleLimits ? noIdleLimits : {};
     const all = [
-      closeOnShutdown,
-      closingEntryRoute,
-      removeFinalDot,
-      markStreams,
-      ...(server.routes.some((each) => traitsOf(each).countsPolls) ? [markLongPolls] : []),
+      entryRoute,
       ...trust.routes,
       ...(server.routes.some((each) => traitsOf(each).compresses) ? [stripEtagEncoding] : []),
       ...routing.routes,

@@ -12,7 +12,7 @@ import {
 import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
-import type { ConditionalRoute } from './conditional-route.ts';
+import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
 import { isOffloaded } from './offloaded.ts';
 import {
   accessCheckRoute,
@@ -168,7 +168,7 @@ export const isDivertHandler = ({ handler, name }: JsonObject): boolean =>
  * keeps its credentials until it reaches the node that serves it.
  */
 function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonObject {
-  const routes: ConditionalRoute[] = [
+  return combineRoutes([
     restoreForwardedHeaders,
     { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
     {
@@ -180,13 +180,7 @@ function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonO
     },
     ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
     ...stripCredentialsRoutes,
-  ];
-  // Caddy compiles a subroute for every request that enters it. Most requests match none of these
-  // routes, so they skip the subroute.
-  return {
-    match: [...new Set(routes.flatMap(({ match }) => match))],
-    handle: [{ handler: 'subroute', routes }],
-  };
+  ]);
 }
 
 /** The placeholder for the hold ID of the site's app. */

@@ -1,6 +1,7 @@
 import { memoizeByObject } from '../../lib/memoize.ts';
 import type { CaddyConfig } from './config-schema.ts';
-import { type ConnectionPool, closingEntryRoute, extractNamedRoutes, namedClosingRoute } from './pools.ts';
+import { entryRoute } from './entry-route.ts';
+import { type ConnectionPool, extractNamedRoutes, namedClosingRoute } from './pools.ts';
 
 /**
  * Serializes a configuration, with the handlers that sites have in common defined once. Caddy
@@ -23,7 +24,7 @@ export function serializeCaddyConfig(config: CaddyConfig): string {
       return text;
     });
     const pooled = new Set(server.routes.flatMap(connectionPoolsOf).map(({ route }) => route));
-    if (server.routes.includes(closingEntryRoute)) Object.assign(named, namedClosingRoute(pooled));
+    if (server.routes.includes(entryRoute)) Object.assign(named, namedClosingRoute(pooled));
     return [name, serializeObject({ ...server, named_routes: named }, { routes: `[${texts.join()}]` })];
   });
   const http = serializeObject(apps.http, {

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { isJsonObject, type JsonObject, objectsIn } from '../../lib/json.ts';
 import { UPSTREAM_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_PLACEHOLDER, STREAM_VARIABLES } from '../../render/caddyfile/streams.ts';
+import type { ConditionalRoute } from './conditional-route.ts';
 import { extractSharedRoutes } from './shared.ts';
 
 /** The idle connections of one reverse proxy. */
@@ -58,7 +59,7 @@ export const CLOSING_REQUEST = {
 const CLOSING_ROUTE = 'covey-close-idle';
 
 /** The route of a server that receives `CLOSING_REQUEST`. */
-export const closingEntryRoute: JsonObject = {
+export const closingEntryRoute: ConditionalRoute = {
   match: [{ method: [CLOSING_REQUEST.method] }],
   handle: [{ handler: 'invoke', name: CLOSING_ROUTE }],
 };

@@ -39,10 +39,13 @@ describe('the Caddy configuration', () => {
       apps: { tls: config.apps.tls, http: { shutdown_delay: '500ms', servers: { srv1: { logs: {} } } } },
     });
     expect(moved.apps?.http?.servers.srv0?.routes).toEqual([
-      expect.objectContaining({ match: [{ vars: { '{http.shutting_down}': ['true'] } }] }),
-      expect.objectContaining({ match: [{ method: ['CLOSE-IDLE'] }] }),
-      expect.objectContaining({ handle: [expect.objectContaining({ handler: 'headers' })] }),
-      expect.objectContaining({ handle: [{ handler: 'vars', covey_stream: '.', covey_poll: '.' }] }),
+      {
+        match: expect.arrayContaining([
+          { vars: { '{http.shutting_down}': ['true'] } },
+          { method: ['CLOSE-IDLE'] },
+        ]),
+        handle: [expect.objectContaining({ handler: 'subroute' })],
+      },
       { terminal: true },
     ]);
   });
