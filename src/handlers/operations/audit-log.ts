@@ -43,7 +43,7 @@ const AUDITED_CALLS: {
   SetFloatingIp: ({ remove, addresses }) => [remove ? 'floating-ip remove' : 'floating-ip set', ...addresses],
   SetBackupStore: ({ url }) => [url === 'off' ? 'backup-store off' : 'backup-store set'],
   DeleteSnapshots: ({ app, volumes, snapshots, planOnly }) =>
-    !planOnly && ['snapshot delete', app, ...volumes, ...snapshots],
+    !planOnly && ['snapshot remove', app, ...volumes, ...snapshots],
   RestoreCluster: ({ planOnly }) => !planOnly && ['restore consul'],
   SettleRecords: ({ apps, accept }) => [accept ? 'records accept' : 'records restore', ...apps],
   Cordon: ({ node, cordon }) => [cordon === 'none' ? 'uncordon' : 'cordon', node],

@@ -36,9 +36,9 @@ it('starts empty after a destroy, and restores the post and its upload with the 
   expect(await fetchPath(post.picture)).toContain('PNG');
 });
 
-it("deletes the destroyed app's safety snapshots with `covey snapshot delete`", async () => {
+it("deletes the destroyed app's safety snapshots with `covey snapshot remove`", async () => {
   expect(await covey('snapshots', APP)).toContain('@+removed');
-  await covey('snapshot', 'delete', APP, '--all', '--yes', '--wait');
+  await covey('snapshot', 'remove', APP, '--all', '--yes', '--wait');
   expect(await covey('snapshots', APP)).not.toContain('@+removed');
   expect(await fetchPath(post.page)).toContain(post.text);
 });

@@ -50,7 +50,7 @@ async function clean(): Promise<void> {
   if (preview) await cli('destroy', preview, '--yes', '--wait');
   await removeApp(APP);
   await cli('uncordon', 'node2');
-  await cli('backup-store', 'off', '--yes');
+  await cli('backup', 'store', '--remove', '--yes');
   for (const node of NODES) await must(node, 'sh', '-c', `rm -rf ${BACKUPS} /deploy/.written/${APP}*`);
 }
 beforeAll(clean);

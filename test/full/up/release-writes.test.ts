@@ -80,7 +80,7 @@ it('copies a running database with its write-ahead log when it becomes data', as
     /db\.sqlite3 .* replicated/,
   );
   await addRow('first');
-  await cli('data', 'add', app, './store.db');
+  await cli('volume', 'add', app, './store.db');
   await expectRows('seed first');
 });
 

@@ -50,7 +50,7 @@ async function runSuggestion(verb: string): Promise<string> {
 
 async function clean(): Promise<void> {
   await removeApp(APP);
-  await cli('backup-store', 'off', '--yes');
+  await cli('backup', 'store', '--remove', '--yes');
   await runOn('node2', ['rm', '-rf', BACKUPS]);
 }
 beforeAll(clean);
@@ -83,7 +83,7 @@ it("keeps a destroyed app's data and backups for a new app of its name, until th
   expect(await inApp('cat /data/notes')).toBe('last\n');
   await expect.poll(notices, WAIT).toEqual([]);
 
-  await cli('snapshot', 'delete', APP, '--all', '--yes', '--wait');
+  await cli('snapshot', 'remove', APP, '--all', '--yes', '--wait');
   expect(await cli('snapshots', APP)).not.toContain('@+');
   await cli('destroy', APP, '--yes', '--wait');
   expect(await runSuggestion('snapshot remove')).toMatch(/Deleted \d+ snapshots on node1, node2/);

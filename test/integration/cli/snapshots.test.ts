@@ -161,7 +161,7 @@ describe('snapshot commands', () => {
   });
 });
 
-describe('snapshot delete', () => {
+describe('snapshot remove', () => {
   const name = 'shop_db@2026-03-01T10:00:03.214159@+undone';
   async function run(args: readonly string[], { problems = [] as string[], apps = [{ name: 'shop' }] } = {}) {
     const requests: object[] = [];
@@ -176,7 +176,7 @@ describe('snapshot delete', () => {
         yield { plan };
       },
     });
-    return { ...(await covey(['snapshot', 'delete', ...args, ...peerArgs(served)])), requests };
+    return { ...(await covey(['snapshot', 'remove', ...args, ...peerArgs(served)])), requests };
   }
 
   test('deletes a snapshot by its name, and fails if a node may still have it', async () => {

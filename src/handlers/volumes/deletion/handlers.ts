@@ -35,7 +35,7 @@ export function deleteSnapshotsHandler(deps: DeletionDeps): RpcHandlers['Cluster
     const { snapshots, failures } = await selectSnapshotsToDelete(deps, request, call);
     const locks: Lock[] = [];
     try {
-      const holder = { node: deps.node, operation: 'snapshot delete', requestId: randomUUID(), by };
+      const holder = { node: deps.node, operation: 'snapshot remove', requestId: randomUUID(), by };
       for (const app of planOnly ? [] : appsOf(snapshots)) {
         const since = new Date().toISOString();
         locks.push(await deps.acquire(lockKey(app), { ...holder, since }, { wait, signal: call.signal }));
@@ -135,7 +135,7 @@ async function recordDeletion(
     if (app)
       await recordAppCall(deps, {
         app,
-        operation: 'snapshot delete',
+        operation: 'snapshot remove',
         by,
         begun,
         summary: snapshots.join(', '),
