@@ -28,7 +28,7 @@ export const commandCases: Record<string, Case> = {
     handlers: { Apps: async () => ({ apps: [{ name: 'shop' }] }), Settings: async () => ({}), Up: operation },
     lastLine: deployOutcome,
   },
-  data: {
+  volume: {
     args: ['add', 'shop', './exports', '--yes'],
     handlers: { Settings: async () => ({ hasSettings: true }), Up: operation },
     lastLine: deployOutcome,
