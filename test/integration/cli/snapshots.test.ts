@@ -197,7 +197,7 @@ describe('snapshot remove', () => {
     expect(await run(args)).toMatchObject({ exitCode: 65, requests: [] });
   });
 
-  test('still snapshots an app that is named delete', async () => {
-    expect((await run([], { apps: [{ name: 'delete' }] })).requests).toEqual([{ snapshotOf: 'delete' }]);
+  test('still snapshots an app that is named remove', async () => {
+    expect((await run([], { apps: [{ name: 'remove' }] })).requests).toEqual([{ snapshotOf: 'remove' }]);
   });
 });
