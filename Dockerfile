@@ -4,7 +4,7 @@ FROM node:24-trixie-slim AS deps
 COPY --from=docker/compose-bin:v2.40.3 /docker-compose /usr/libexec/docker/cli-plugins/docker-compose
 RUN apt-get update && apt-get install -y --no-install-recommends \
       btrfs-progs ca-certificates curl docker-buildx docker-cli e2fsprogs git git-lfs openssh-client \
-      restic rsync tini util-linux \
+      libjemalloc2 restic rsync tini util-linux \
       # Version 0.2.0 had this program, so the scripts of apps may call it.
       zstd \
       # For the floating IP, RFC 2136 and DNS-01 certificates.
@@ -45,16 +45,17 @@ RUN if [ -e package-lock.json ]; then npm pack --loglevel=error && tar -xzf cove
 
 FROM deps AS peer
 COPY --from=package /covey/package ./
-# Volume data passes through short-lived buffers. A small young generation frees them early, which
-# keeps malloc's heap small. With a single malloc arena, the memory is released no matter which
-# thread frees it. See bench/README.md.
-ENV MALLOC_ARENA_MAX=1
 # Makes the CLI reject commands that would mistake this image's files for the user's.
 ENV IN_COVEY_IMAGE=1
 # Fill the compile cache at build time instead of at every start. Exit status 78 means that the
 # modules were loaded and the settings file is missing.
 ENV NODE_COMPILE_CACHE=/app/.compiled
 RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 --no-sparkplug --expose-gc dist/peer.js; [ $? -eq 78 ]
+# bench/README.md has the measurements behind these options.
+# jemalloc returns free memory to the system, whereas glibc keeps most of what a busy period needed.
+# Volume data passes through short-lived buffers, which a small young generation frees early.
 # --no-sparkplug turns off V8's baseline compiler, whose code is never freed.
 # --expose-gc lets an idle peer shrink its heap (src/peer/idle-gc.ts).
-ENTRYPOINT ["tini", "--", "node", "--max-semi-space-size=1", "--no-sparkplug", "--expose-gc", "dist/peer.js"]
+ENTRYPOINT ["tini", "--", "env", "LD_PRELOAD=libjemalloc.so.2", \
+  "MALLOC_CONF=narenas:1,tcache:false,background_thread:true,thp:never,lg_extent_max_active_fit:20", \
+  "node", "--max-semi-space-size=1", "--no-sparkplug", "--expose-gc", "dist/peer.js"]

@@ -15,10 +15,12 @@ import { createShapedLink, LOOPBACK } from './handoff/network.ts';
 import { MIB, readOptions } from './handoff/options.ts';
 import { print } from './handoff/sides.ts';
 import { type MediumResult, resultTable, targetTable } from './handoff/table.ts';
+import { installAllocator } from './peer-options.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
 
 const options = readOptions();
 const { size, rounds } = options;
+await installAllocator();
 const signal = stopSignal();
 const cleanup = createCleanup();
 try {

@@ -11,9 +11,9 @@ import { startConsul } from '../../test/support/consul.ts';
 import { dockerTools } from '../../test/support/docker-tools.ts';
 import { freePort } from '../../test/support/free-port.ts';
 import { sizedCluster } from '../../test/support/sized-cluster.ts';
+import { ALLOCATOR_ENV, installAllocator, PEER_NODE_OPTIONS } from '../peer-options.ts';
 import type { Cleanup } from '../routes/cleanup.ts';
 import { startNodeProxies } from '../routes/containers.ts';
-import { PEER_NODE_OPTIONS } from '../routes/peer.ts';
 import { makeTempDirectory } from '../routes/stage.ts';
 import { createOtherContainers, fillStore, serveAppRepository, writeReleases } from './node-data.ts';
 import { serveConsulWithMembers, startOtherNodes } from './other-nodes.ts';
@@ -85,10 +85,11 @@ export async function setGrowthStage(size: ClusterSize, cleanup: Cleanup, signal
 
 /** Starts the peer with the options of this process too, such as `--cpu-prof`. */
 async function forkPeer(configFile: string, cleanup: Cleanup, signal: AbortSignal) {
+  await installAllocator();
   const { PATH, HOME } = process.env;
   const child = fork(new URL('peer.ts', import.meta.url), {
     execArgv: [...PEER_NODE_OPTIONS, ...process.execArgv],
-    env: { PATH, HOME, COVEY_CONFIG: configFile },
+    env: { PATH, HOME, ...ALLOCATOR_ENV, COVEY_CONFIG: configFile },
     stdio: ['ignore', process.stderr, process.stderr, 'ipc'],
   });
   const gone = new AbortController();

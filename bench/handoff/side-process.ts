@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
-import { PEER_NODE_OPTIONS } from '../routes/peer.ts';
+import { ALLOCATOR_ENV, PEER_NODE_OPTIONS } from '../peer-options.ts';
 
 /** A running side of a transfer (side-main.ts). Disposing it closes its input and waits for its exit. */
 interface SideProcess extends AsyncDisposable {
@@ -19,7 +19,7 @@ export function startSide(prefix: string[], args: string[], signal: AbortSignal)
   const node = [process.execPath, ...PEER_NODE_OPTIONS, ...process.execArgv];
   const [file = '', ...rest] = [...prefix, ...node, PROGRAM, ...args];
   const child = execa(file, rest, {
-    env: { MALLOC_ARENA_MAX: '1' },
+    env: ALLOCATOR_ENV,
     stderr: 'inherit',
     buffer: false,
     reject: false,

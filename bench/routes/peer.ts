@@ -5,14 +5,12 @@ import { join } from 'node:path';
 import { run, until } from '../../lab/run.ts';
 import { initCa, issueCertificate } from '../../src/rpc/ca.ts';
 import { freePort } from '../../test/support/free-port.ts';
+import { ALLOCATOR_ENV, installAllocator, PEER_NODE_OPTIONS } from '../peer-options.ts';
 import type { Cleanup } from './cleanup.ts';
 import type { NodeProxies } from './containers.ts';
 import { SELF } from './records.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-
-/** The Node.js options of the Dockerfile. */
-export const PEER_NODE_OPTIONS = ['--max-semi-space-size=1', '--no-sparkplug', '--expose-gc'];
 
 /**
  * Runs the bundled peer as the Dockerfile does. The options of this process, such as `--cpu-prof`,
@@ -47,6 +45,7 @@ export async function startPeerProcess(
   cleanup: Cleanup,
 ): Promise<BenchPeer> {
   const at = (name: string) => join(directory, name);
+  await installAllocator();
   await makeStore(directory, cleanup);
   await initCa({ dir: at('ca') });
   await issueCertificate({ name: SELF, role: 'peer', dir: at('ca'), out: at('tls') });
@@ -68,7 +67,7 @@ export async function startPeerProcess(
   // JSON is valid YAML.
   await writeFile(at('covey.yml'), JSON.stringify(settings));
   const { PATH = '', HOME = '' } = process.env;
-  const imageEnv = { NODE_ENV: 'production', MALLOC_ARENA_MAX: '1', NODE_COMPILE_CACHE: at('compiled') };
+  const imageEnv = { NODE_ENV: 'production', ...ALLOCATOR_ENV, NODE_COMPILE_CACHE: at('compiled') };
   const env = { PATH, HOME, ...imageEnv, COVEY_CONFIG: at('covey.yml') };
   await compile({ ...env, COVEY_CONFIG: at('nowhere') });
   const log = await open(at('peer.log'), 'w');

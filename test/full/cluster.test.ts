@@ -90,6 +90,13 @@ describe('two fresh machines', () => {
     expect((await covey(['status'])).all).toContain('All is well.');
   });
 
+  it('run the peer with jemalloc, which the loader would skip with only a warning', async () => {
+    const init = await machines.on('server1', 'docker', 'inspect', '--format={{.State.Pid}}', 'covey-peer');
+    const peer = await machines.on('server1', 'pgrep', '--oldest', '--parent', init);
+    const maps = await machines.on('server1', 'cat', `/proc/${peer}/maps`);
+    expect(maps).toContain('libjemalloc.so.2');
+  });
+
   it('replace a container that an interrupted upgrade has left under a temporary name', async () => {
     await machines.on('server2', 'docker', 'rename', 'covey-caddy', '0123456789ab_covey-caddy');
     await machines.on('server2', '/opt/covey/node/install.sh', '--start');
