@@ -21,6 +21,7 @@ import {
 } from './base-images.ts';
 import { explainMissingBuildEndpoint, showsMissingBuildEndpoint } from './build-endpoint.ts';
 import { explainMissingPlugin, type LoadOptions } from './load-model.ts';
+import { withoutMisleadingNotices } from './misleading-notices.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
 import { type OneOffContainer, type OneOffTemplate, planOneOffTemplate } from './one-off.ts';
 import type {
@@ -327,7 +328,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files, ...flags];
     const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env(), ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
-    return runCompose(settings.program, [...global, ...args], { ...runOptions, label });
+    const onLine = options.onLine && withoutMisleadingNotices(options.onLine);
+    return runCompose(settings.program, [...global, ...args], { ...runOptions, onLine, label });
   }
 
   /** Opens a release for one call. Nothing else in this file depends on whether it has settings. */
@@ -441,8 +443,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const onBuildLine = (line: string) => {
       isEndpointMissing ||= showsMissingBuildEndpoint(line);
       baseImages.addLine(line);
-      // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
-      if (!line.includes('configured to build using Bake')) onLine?.(redact(line));
+      onLine?.(redact(line));
     };
     const commandOptions = { ...options, onLine: onBuildLine, timeoutMs: 120 * MINUTE_MS };
     // The collector needs the lines as they are, so only an error is redacted afterwards.

@@ -109,9 +109,11 @@ it("pulls and builds with the tenant's login instead of the node's", async () =>
   expect(logins).toEqual([nodeLogin, nodeLogin, tenantLogin, tenantLogin]);
 });
 
-it('does not pass on the notice that compose builds without Bake', async () => {
+it.each([
+  'level=warning msg=Docker Compose is configured to build using Bake, but buildx is missing',
+  'level=warning msg="volume \\"shop_data\\" already exists but was not created by Docker Compose. Use `external: true` to use an existing volume"',
+])('does not pass on the misleading notice %s', async (notice) => {
   const services = JSON.stringify({ services: { web: { build: { context: '.' } } } });
-  const notice = 'level=warning msg=Docker Compose is configured to build using Bake, but buildx is missing';
   const { dir, compose } = await composeWithFakeDocker(
     `case "$*" in *config*) echo '${services}' ;; *) echo '${notice}'; echo built ;; esac`,
   );
