@@ -69,6 +69,11 @@ export interface TenantAccessRule<Request, Answer> {
    * tenant receives the full response.
    */
   filterResponse?(answer: Answer, view: TenantView, request: Request): Answer | undefined;
+  /**
+   * The fields of a response whose text comes from outside the cluster, as `field` or `field.nested`.
+   * Redacting a word in them would corrupt the text, and reveal that another owner has such an app.
+   */
+  publicFields?: readonly string[];
 }
 
 /** An app, by name or by repository and branch. Omitted fields default to the preceding app's. */

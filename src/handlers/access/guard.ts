@@ -248,7 +248,7 @@ async function admitTenant(
       const foreign = tenantCaller.found.find((app) => tenantView.isForeign(app.name));
       if (foreign) throw appNotFoundError(foreign.name);
       const visible = rule.filterResponse ? rule.filterResponse(message, tenantView, request) : message;
-      return visible === undefined ? undefined : redactForTenant(visible, tenantView);
+      return visible === undefined ? undefined : redactForTenant(visible, tenantView, rule.publicFields);
     },
     filterError: (thrown) => redactError(thrown, currentView().redact),
   };
@@ -355,11 +355,17 @@ function trackTenantView(
 }
 
 /**
- * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
- * app's volume named `backup` would corrupt the reason `backup-late`.
+ * Redacts every string of a reply, except its public fields and the constants of problems and
+ * warnings. Otherwise another app's volume named `backup` would corrupt the reason `backup-late`.
  */
-export function redactForTenant<T>(reply: T, tenantView: TenantView): T {
+export function redactForTenant<T>(
+  reply: T,
+  tenantView: TenantView,
+  publicFields: readonly string[] = [],
+): T {
+  const isPublic = (path: readonly string[]) =>
+    publicFields.some((field) => `${path.join('.')}.`.startsWith(`${field}.`));
   return mapMessageStrings(reply, (text, path) =>
-    PROBLEM_CONSTANTS.has(text) ? text : tenantView.redactField(text, path),
+    PROBLEM_CONSTANTS.has(text) || isPublic(path) ? text : tenantView.redactField(text, path),
   );
 }

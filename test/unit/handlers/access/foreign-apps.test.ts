@@ -32,6 +32,24 @@ const tenantMethods = clusterService.methodsArray.filter(
   ({ name }) => ACCESS_RULES[name as ClusterCallName].tenant,
 );
 
+/** The fields with a catalog's text, which is the same in every cluster (public-fields.test.ts). */
+const CATALOG_CONTENT: Readonly<Record<string, readonly string[]>> = {
+  Catalog: ['entries'],
+  Template: [
+    'entry',
+    'files',
+    'generated',
+    'inputs',
+    'hostAccess',
+    'fixedPasswords',
+    'login',
+    'patch',
+    'newHostAccess',
+    'unstoredFiles',
+  ],
+  TemplateLogos: ['url'],
+};
+
 test.each(tenantMethods.map((method) => [method.name, method] as const))(
   "no response of %s to a tenant contains the name of another user's app",
   async (name, { resolvedRequestType, resolvedResponseType }) => {
@@ -40,7 +58,9 @@ test.each(tenantMethods.map((method) => [method.name, method] as const))(
     const property = fc.asyncProperty(messagesOf(resolvedResponseType, valuesFor), async (response) => {
       const isStream = clusterService.methods[name]?.responseStream === true;
       const peer = guardedCluster({ [name]: isStream ? [response] : response });
-      const seen = JSON.stringify(await callAs('agency', peer, name, request));
+      const seen = JSON.stringify(await callAs('agency', peer, name, request), (field, value) =>
+        CATALOG_CONTENT[name]?.includes(field) ? undefined : value,
+      );
       expect(hiddenFromTenant.filter((secret) => seen.includes(secret))).toEqual([]);
     });
     await fc.assert(property, { seed: 20_260_301, numRuns: 60 });
