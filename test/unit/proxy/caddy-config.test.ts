@@ -44,7 +44,18 @@ describe('the Caddy configuration', () => {
           { vars: { '{http.shutting_down}': ['true'] } },
           { method: ['CLOSE-IDLE'] },
         ]),
-        handle: [expect.objectContaining({ handler: 'subroute' })],
+        handle: [
+          {
+            handler: 'subroute',
+            routes: [
+              expect.objectContaining({ match: [{ vars: { '{http.shutting_down}': ['true'] } }] }),
+              expect.objectContaining({ match: [{ method: ['CLOSE-IDLE'] }] }),
+              expect.objectContaining({ handle: [expect.objectContaining({ handler: 'headers' })] }),
+              expect.objectContaining({ handle: [{ handler: 'vars', covey_stream: '.', covey_poll: '.' }] }),
+              expect.objectContaining({ handle: [{ handler: 'vars', covey_poll: '.' }] }),
+            ],
+          },
+        ],
       },
       { terminal: true },
     ]);
