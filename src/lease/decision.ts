@@ -32,6 +32,8 @@ export interface FailoverSituation {
          */
         silentFor: number;
         hasChanged: boolean;
+        /** No node has seen a renewal, because the lease was created or restored after the last one. */
+        isNew?: boolean;
         /** The time from the last observed renewal to the master's latest sign of life. */
         seenAfter: number;
       }
@@ -76,10 +78,9 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
   if (!lease.covers) return refuse(`the lease of ${master} does not cover the app`);
   if (!lease.guarded)
     return refuse(`the peer of ${master} was stopped deliberately, so the app may still be running there`);
+  if (lease.isNew) return refuse(`the lease of ${master} is new and has not been renewed yet`);
   if (!lease.hasChanged)
-    return refuse(
-      `this node has not seen ${master} renew its lease: its own peer has started since, or Consul was restored`,
-    );
+    return refuse(`this node has not seen ${master} renew its lease: its own peer has started since`);
   if (lease.seenAfter > LEASE_UNGUARDED_AFTER_MS && !lease.watched && !lease.released)
     return refuse(
       `${master} was still alive ${formatDuration(lease.seenAfter)} after its last lease renewal, ` +

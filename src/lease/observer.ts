@@ -9,6 +9,8 @@ interface Observation {
   /** When the holder's latest write was first observed. */
   changedAt: number;
   hasChanged: boolean;
+  /** The lease already existed when this peer began to watch, and has not been written since. */
+  isInitial: boolean;
   /** The time of the holder's latest sign of life of any kind. It is never before `changedAt`. */
   seenAt: number;
 }
@@ -26,6 +28,11 @@ export interface ObservedLease {
    * observed.
    */
   hasChanged: boolean;
+  /**
+   * Whether this node has seen the lease appear or be replaced, and no renewal since. The other nodes
+   * have then seen no renewal either.
+   */
+  isNew: boolean;
   /** The time from the last observed renewal to the holder's latest sign of life of any kind. */
   seenAfter: number;
 }
@@ -54,6 +61,7 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
   const confirmations = new Map<string, { at: number; epoch: string | undefined }>();
   /** The previous peer may have made a promise until now. */
   const startedAt = now();
+  let isInitial = true;
   const observe = (node: string, value: string): void => {
     const lease = parseLease(value);
     const previous = observations.get(node);
@@ -70,7 +78,7 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
         ? previous.lease.counter < lease.counter
         : previous !== undefined && previous.lease.incarnation === lease.follows;
     if (previous && isSame) observations.set(node, { ...previous, lease });
-    else observations.set(node, { lease, changedAt: now(), hasChanged: isRenewal, seenAt: now() });
+    else observations.set(node, { lease, changedAt: now(), hasChanged: isRenewal, isInitial, seenAt: now() });
   };
   return {
     updateLeases: (entries) => {
@@ -78,6 +86,7 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
       for (const node of observations.keys())
         if (!keys.has(`${LEASE_PREFIX}${node}`)) observations.delete(node);
       for (const { key, value } of entries) observe(key.slice(LEASE_PREFIX.length), value);
+      isInitial = false;
     },
     markAlive: (node, at) => {
       const observation = observations.get(node);
@@ -86,11 +95,13 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
     leaseOf: (node) => {
       const observation = observations.get(node);
       if (observation === undefined) return undefined;
-      const { lease, changedAt, hasChanged, seenAt } = observation;
+      const { lease, changedAt, seenAt } = observation;
       const renewedAt = Math.max(changedAt, confirmations.get(node)?.at ?? changedAt);
+      const hasChanged = observation.hasChanged || renewedAt > changedAt;
       return {
         lease,
-        hasChanged: hasChanged || renewedAt > changedAt,
+        hasChanged,
+        isNew: !hasChanged && !observation.isInitial,
         silentFor: now() - renewedAt,
         seenAfter: Math.max(0, seenAt - renewedAt),
       };

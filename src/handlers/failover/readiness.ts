@@ -64,6 +64,7 @@ export function failoverSituationOf(
       released: leaseReleases(lease.lease, name),
       silentFor: lease.silentFor,
       hasChanged: lease.hasChanged,
+      isNew: lease.isNew,
       seenAfter: lease.seenAfter,
     },
     unfinishedOn: unfinished ? unguardedNodeOf(memory, master, unfinished) : undefined,

@@ -113,7 +113,12 @@ describe('the slave leaves the decision to an operator', () => {
     [
       'if this node has not seen a renewal since it started',
       { lease: { ...lease, hasChanged: false } },
-      'this node has not seen node1 renew its lease: its own peer has started since, or Consul was restored',
+      'this node has not seen node1 renew its lease: its own peer has started since',
+    ],
+    [
+      'if the lease was created or restored after its last renewal',
+      { lease: { ...lease, hasChanged: false, isNew: true } },
+      'the lease of node1 is new and has not been renewed yet',
     ],
     [
       "if the master's peer died before its node",

@@ -19,7 +19,13 @@ describe('an observed lease', () => {
   it('reports the time since its last observed renewal', () => {
     observer.updateLeases(entries());
     now = 3_000;
-    expect(observer.leaseOf('node1')).toEqual({ lease, silentFor: 2_000, hasChanged: false, seenAfter: 0 });
+    expect(observer.leaseOf('node1')).toEqual({
+      lease,
+      silentFor: 2_000,
+      hasChanged: false,
+      isNew: false,
+      seenAfter: 0,
+    });
     observer.updateLeases(entries({ counter: 2 }));
     now = 3_500;
     expect(observer.leaseOf('node1')).toMatchObject({ silentFor: 500, hasChanged: true });

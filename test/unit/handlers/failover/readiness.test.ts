@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { failoverSituationOf } from '../../../../src/handlers/failover/readiness.ts';
-import type { ObservedLease } from '../../../../src/lease/observer.ts';
+import { createLeaseObserver, type ObservedLease } from '../../../../src/lease/observer.ts';
+import { formatLease, leaseKey } from '../../../../src/lease/value.ts';
 import { fakeMemory, type MemoryState } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 
@@ -51,6 +52,37 @@ it('the status reports a slave without the release only while the slave is reach
   ]);
   const slaveUnreachable = nodes.map((each) => ({ ...each, reachable: each.name !== 'node2' }));
   expect(await notices({ nodes: slaveUnreachable })).not.toContainEqual(expect.stringContaining('registry'));
+});
+
+describe('the status of a lease that this node has not seen renewed', () => {
+  /** Returns the failover problems after the watch has seen the lease with each counter, or no lease for null. */
+  async function problemsAfter(counters: (number | null)[]) {
+    const observer = createLeaseObserver(() => now);
+    for (const counter of counters)
+      observer.updateLeases(
+        counter === null
+          ? []
+          : [{ key: leaseKey('node1'), value: formatLease({ ...observedLease.lease, counter }) }],
+      );
+    const leases = { node1: observer.leaseOf('node1') as ObservedLease };
+    const { problems = [] } = await statusFrom(fakeMemory({ ...ready, leases }), 'node3');
+    return problems.filter((problem) => problem.includes('fail over'));
+  }
+
+  it.each([
+    ['is new', [null, 1]],
+    ['was deleted with the last app, and is written again', [7, 8, null, 9]],
+    ['was restored from a Consul backup', [7, 8, 2]],
+  ])('promises no failover if the lease %s, until the next renewal', async (_, counters) => {
+    expect(await problemsAfter(counters)).toEqual([
+      expect.stringContaining('from node1 to node2: the lease of node1 is new and has not been renewed yet'),
+    ]);
+    expect(await problemsAfter([...counters, 10])).toEqual([]);
+  });
+
+  it('has no problem if only this peer is new', async () => {
+    expect(await problemsAfter([7])).toEqual([]);
+  });
 });
 
 describe('the status', () => {
