@@ -96,7 +96,7 @@ function minifluxApp(name: string): LabApp {
   db:
     image: ${POSTGRES_IMAGE}
     restart: unless-stopped
-${loggingCommand(name, 'sh /usr/local/bin/entrypoint.sh postgres')}
+${loggingCommand(name, 'docker-entrypoint.sh postgres')}
     environment:
       POSTGRES_USER: reader
       POSTGRES_PASSWORD: \${PASSWORD}
