@@ -2,6 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
+import { ensureDocker } from '../../../lab/host/engine.ts';
 import { STATE_DIR } from '../../../lab/identity.ts';
 import * as lab from '../../../lab/lab.ts';
 import { readIfExists } from '../../../src/lib/files.ts';
@@ -9,7 +10,7 @@ import { eventually, runOn } from '../../e2e/support.ts';
 import { clearWriteLogs } from '../../e2e/write-log.ts';
 import { seededRandom } from '../../support/gossip-simulation.ts';
 import { APP, mixedApps } from './apps.ts';
-import { type Cluster, FIVE_NODES, recreateLab, resumeLab, startCluster } from './cluster.ts';
+import { type Cluster, FIVE_NODES, LAB_OPTIONS, recreateLab, resumeLab, startCluster } from './cluster.ts';
 import { readLogs, repairMachine } from './machine-faults.ts';
 import type { NodeStrike } from './promise.ts';
 import { SERVICE_STRIKES } from './service-strikes.ts';
@@ -60,6 +61,7 @@ async function prepareLab(): Promise<void> {
   tally = tallySchema.parse(stored === undefined ? { apps: APPS.length } : JSON.parse(stored));
   if (tally.apps !== APPS.length)
     throw new Error(`--apps: the unfinished run with seed ${SEED} has ${tally.apps} apps`);
+  await ensureDocker(LAB_OPTIONS.log);
   const machines = await lab.machineNames();
   if (stored !== undefined && FIVE_NODES.every((node) => machines.includes(node))) await resumeLab();
   else await recreateLab(FIVE_NODES.length);
