@@ -32,7 +32,7 @@ export interface FailoverSituation {
          */
         silentFor: number;
         hasChanged: boolean;
-        /** No node has seen a renewal, because the lease was created or restored after the last one. */
+        /** This node has seen the lease being created or restored, and no renewal since. */
         isNew?: boolean;
         /** The time from the last observed renewal to the master's latest sign of life. */
         seenAfter: number;

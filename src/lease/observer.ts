@@ -29,8 +29,8 @@ export interface ObservedLease {
    */
   hasChanged: boolean;
   /**
-   * Whether this node has seen the lease appear or be replaced, and no renewal since. The other nodes
-   * have then seen no renewal either.
+   * Whether this node has seen the lease appear or be replaced, and no renewal since. The slave may
+   * be ahead, because it also counts its own confirmation as a renewal.
    */
   isNew: boolean;
   /** The time from the last observed renewal to the holder's latest sign of life of any kind. */
