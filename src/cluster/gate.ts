@@ -318,11 +318,30 @@ export function withLastKnownRecords(
     },
     list: async (prefix, options) => {
       if (prefix !== APP_PREFIX) return kv.list(prefix, options);
-      const read = async () => {
-        const known = await kv.list(LAST_KNOWN_PREFIX, options);
-        return { known, apps: await kv.list(prefix, options) };
-      };
-      return readAuthoritative(read, remembered(), options?.signal);
+      return readAuthoritative(() => listEntries(kv, options), remembered(), options?.signal);
     },
   };
+}
+
+async function listEntries(
+  kv: Pick<Kv, 'list'>,
+  options: Parameters<Kv['list']>[1],
+): Promise<ConsulEntries<KvEntry>> {
+  const known = await kv.list(LAST_KNOWN_PREFIX, options);
+  return { known, apps: await kv.list(APP_PREFIX, options) };
+}
+
+/**
+ * Asks Consul's leader for the current record conflicts. The node's view would not do, because a
+ * watch may notice a restored backup up to 30 s late.
+ * @param deps `kv` is `consulKv` wrapped by `withLastKnownRecords`
+ */
+export async function readRecordConflicts(
+  deps: { kv: Pick<Kv, 'list'>; consulKv: Pick<Kv, 'list'> },
+  signal: AbortSignal,
+): Promise<RecordConflict[]> {
+  const options = { signal, consistent: true };
+  // This read publishes the newer records that only this node has.
+  await deps.kv.list(APP_PREFIX, options);
+  return reconcile(await listEntries(deps.consulKv, options)).disputes;
 }

@@ -12,15 +12,12 @@ async function runCovey(node: string, ...args: string[]): Promise<string> {
   return stdout;
 }
 
-/**
- * Waits until a node reports that Consul conflicts with the running apps, then restores the cached
- * records to Consul.
- */
+/** Expects that a node reports a record conflict at once, then restores the cached records to Consul. */
 async function restoreRecords(app: PublishedApp, { third }: Roles): Promise<void> {
-  await eventually(
-    () => covey(third, 'records'),
-    ({ exitCode, stdout }) => exitCode === 1 && stdout.includes(app.name),
-  );
+  expect(await covey(third, 'records')).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringContaining(app.name),
+  });
   await runCovey(third, 'records', 'restore', '--yes');
   await eventually(
     () => record(app.name),

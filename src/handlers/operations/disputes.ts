@@ -2,8 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { lockKey } from '../../app/keys.ts';
+import { readRecordConflicts } from '../../cluster/gate.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { type ClusterView, type RecordConflict, readApp } from '../../cluster/view.ts';
+import type { Kv } from '../../consul/kv.ts';
 import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { prepareInBackground } from '../../engine/operations/background-preparation.ts';
@@ -25,6 +27,9 @@ import type { ProblemSource } from '../feature.ts';
 
 /** How long a call waits until this node's view shows the resolved conflicts. */
 const VIEW_UPDATE_TIMEOUT_MS = 5_000;
+
+/** `consulKv` returns Consul's own records, whereas `kv` returns the authoritative ones. */
+type RecordsDeps = EngineContext & { consulKv: Kv };
 
 const disputesOf = (view: Pick<ClusterView, 'disputes'>): readonly RecordConflict[] => view.disputes ?? [];
 
@@ -49,11 +54,11 @@ export const recordProblemSource: ProblemSource = ({ view }) => [
  * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
  */
 export function recordsHandler(
-  deps: Pick<EngineContext, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'timeouts'>,
+  deps: SurveyDeps & Pick<RecordsDeps, 'kv' | 'consulKv'>,
 ): RpcHandlers['Cluster']['Records'] {
   return async (_, { signal }) => ({
     records: await Promise.all(
-      disputesOf(deps.memory.view()).map(async (dispute) => {
+      (await readRecordConflicts(deps, signal)).map(async (dispute) => {
         const record = toDisputedRecord(dispute);
         try {
           return { ...record, volumes: await surveyDisputedVolumes(deps, dispute, signal) };
@@ -66,9 +71,9 @@ export function recordsHandler(
   });
 }
 
-export function settleRecordsHandler(deps: EngineContext): RpcHandlers['Cluster']['SettleRecords'] {
+export function settleRecordsHandler(deps: RecordsDeps): RpcHandlers['Cluster']['SettleRecords'] {
   return async ({ apps, accept: accepts }, { signal, caller }) => {
-    const all = disputesOf(deps.memory.view());
+    const all = await readRecordConflicts(deps, signal);
     const selected = apps.length === 0 ? all : [...new Set(apps)].map((app) => findDispute(all, app));
     if (accepts) await assertAcceptable(deps, selected, signal);
     for (const dispute of selected) {

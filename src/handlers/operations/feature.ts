@@ -42,6 +42,7 @@ export function operationsFeature({ config, consul, guards, engine, assembled }:
     watch: guards.onStep,
     prepare: (...args) => Promise.all(assembled().features.map(({ beforeStep }) => beforeStep?.(...args))),
   };
+  const recordsDeps = { ...engine, consulKv: consul.kv };
   const recover = (app: string, signal: AbortSignal) =>
     runAutomaticOperation(engine, { app, kind: 'recover', signal }, async () => undefined);
   return {
@@ -52,8 +53,8 @@ export function operationsFeature({ config, consul, guards, engine, assembled }:
       Cluster: {
         Steps: stepsHandler(engine),
         History: historyHandler(engine),
-        Records: recordsHandler(engine),
-        SettleRecords: settleRecordsHandler(engine),
+        Records: recordsHandler(recordsDeps),
+        SettleRecords: settleRecordsHandler(recordsDeps),
       },
       Peer: {
         RunStep: runStepHandler(stepDeps),

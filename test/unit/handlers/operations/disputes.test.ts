@@ -112,7 +112,7 @@ async function setUpConflicts({
   });
   while ((await consulKv.list('covey/known/')).length < 2) await new Promise(setImmediate);
   view = await readView();
-  return { consulKv, deps, readView, locked, done, lock: lock as unknown as Lock };
+  return { consulKv, deps: { ...deps, consulKv }, readView, locked, done, lock: lock as unknown as Lock };
 }
 
 const container = {
@@ -158,6 +158,29 @@ it('restores the last known records verbatim', async () => {
   expect([await consulKv.list('covey/known/'), await consulKv.list('covey/journal/')]).toEqual([[], []]);
   expect((await readView()).disputes).toBeUndefined();
   expect(await textOf(consulKv, 'covey/history/shop')).toContain('"records restore"');
+});
+
+describe("right after a restore of Consul, which the node's watch has not noticed", () => {
+  async function restoreUnnoticed() {
+    const { consulKv, deps } = await setUpConflicts();
+    await settleRecordsHandler(deps)({ apps: [], accept: false }, call);
+    const remembered = await consulKv.list('app/');
+    consulKv.write('app/shop', record(3, 'n1'));
+    expect(deps.memory.view().disputes).toBeUndefined();
+    return { ...deps, kv: withLastKnownRecords(consulKv, () => remembered) };
+  }
+
+  it('lists the conflict', async () => {
+    expect(await recordsHandler(await restoreUnnoticed())({}, call)).toMatchObject({
+      records: [{ app: 'shop', known: { master: 'n2' }, consul: { master: 'n1' } }],
+    });
+  });
+
+  it('restores the last known record', async () => {
+    const deps = await restoreUnnoticed();
+    await settleRecordsHandler(deps)({ apps: [], accept: false }, call);
+    expect(await textOf(deps.consulKv, 'app/shop')).toBe(record(5, 'n2'));
+  });
 });
 
 describe("restoring a record whose release is newer than Consul's backup", () => {
@@ -228,8 +251,12 @@ it("changes nothing if one app has no conflict, or if Consul's record has change
     code: 'not-found',
   });
   expect(consulKv.entries).toEqual(before);
-  consulKv.write('app/shop', record(4, 'n3'));
-  await expect(settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call)).rejects.toMatchObject({
+  const acquire: typeof deps.acquire = (...args) => {
+    consulKv.write('app/shop', record(4, 'n3'));
+    return deps.acquire(...args);
+  };
+  const settle = settleRecordsHandler({ ...deps, acquire });
+  await expect(settle({ apps: ['shop'], accept: true }, call)).rejects.toMatchObject({
     code: 'conflict',
   });
   expect(await textOf(consulKv, 'app/shop')).toBe(record(4, 'n3'));
