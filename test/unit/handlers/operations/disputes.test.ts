@@ -183,6 +183,14 @@ describe("right after a restore of Consul, which the node's watch has not notice
   });
 });
 
+it('fails instead of reporting no conflict if Consul has no leader', async () => {
+  const { consulKv, deps } = await setUpConflicts();
+  const noLeader = new CoveyError('unavailable', 'Consul has no leader (no quorum).');
+  const leaderless = { ...deps, consulKv: { ...consulKv, list: () => Promise.reject(noLeader) } };
+  await expect(recordsHandler(leaderless)({}, call)).rejects.toBe(noLeader);
+  await expect(settleRecordsHandler(leaderless)({ apps: [], accept: false }, call)).rejects.toBe(noLeader);
+});
+
 describe("restoring a record whose release is newer than Consul's backup", () => {
   const more = { deploy_id: 'new', commit: 'c2', deploy_date: '2026-01-02T000000.000000' };
   const of = (id: string, commit: string, master: string) => ({
