@@ -85,6 +85,8 @@ export interface Journal {
    */
   end(step: Step, result: unknown): Promise<void>;
   undone(step: Step): Promise<void>;
+  /** Returns the steps that have started and are not undone. */
+  started(): Step[];
   /** Returns the journal's writes for the commit transaction. */
   commitOps(step: Pick<Step, 'id'>): KvOp[];
   /**
@@ -307,6 +309,7 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
       });
       startedInAdvance = [];
     },
+    started: () => startedStepsOf(current).map(({ step }) => step),
     commitOps: ({ id }) => {
       isInDoubt = true;
       const results = { ...current.results, [id]: null };

@@ -1,9 +1,10 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { waitForAllNodes } from '../e2e/drill-app.ts';
 import { arm, disarm } from '../e2e/fault-injection.ts';
-import { waitUntilIdle } from '../e2e/moves.ts';
+import { FAULTS, type Fault, waitUntilIdle } from '../e2e/moves.ts';
 import { expectAt, postNote } from '../e2e/placement.ts';
+import { STRIKES } from '../e2e/strikes.ts';
 import {
   composeFile,
   covey,
@@ -11,15 +12,22 @@ import {
   destroy,
   eventually,
   must,
+  type NodeName,
   type PublishedApp,
   publish,
 } from '../e2e/support.ts';
+import { clearWriteLogs, loggingCommand, overlaps, WRITE_LOG_DIR, writePeriods } from '../e2e/write-log.ts';
 
 const HOST = 'uncommitted.lab';
 let app: PublishedApp;
 
 beforeAll(async () => {
-  app = await publish('uncommitted', { compose: composeFile(HOST) });
+  await clearWriteLogs();
+  const compose = composeFile(HOST, loggingCommand('all')).replace(
+    '["data:/data"]',
+    `["data:/data", "${WRITE_LOG_DIR}:/writes"]`,
+  );
+  app = await publish('uncommitted', { compose });
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
   await postNote('node3', HOST, 'one');
@@ -29,6 +37,7 @@ afterAll(async () => {
   await disarm('node3');
   await waitForAllNodes();
   await destroy(app.http);
+  await clearWriteLogs();
 });
 
 const MOVE = ['--master', 'node2', '--slave', 'node1', '--wait'];
@@ -65,6 +74,68 @@ it('a new master that is partitioned before the commit stops the app, and the ol
   // The node can be healthy while the Consul agents of the other nodes still report it as failed.
   await waitUntilIdle([app]);
   await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
+});
+
+describe('a move that fails after the new master has started the app never runs it on both nodes', () => {
+  const roles = { old: 'node1', next: 'node2', third: 'node3' } as const;
+  const waitUntilResumed = () =>
+    eventually(
+      () => running('node1'),
+      (count) => count === 1,
+      90_000,
+    );
+
+  /** Injects the fault before the commit, and removes it once `meanwhile` has checked the result. */
+  async function expectOneWriter(
+    coordinator: NodeName,
+    step: string,
+    { strike, repair }: Fault,
+    meanwhile: (stderr: string) => Promise<unknown>,
+  ): Promise<void> {
+    const point = await arm(coordinator, `begin:${step}`, 'wait');
+    const moving = covey(coordinator, 'deploy', app.http, 'master', ...MOVE);
+    await point.reached(moving);
+    try {
+      await strike(roles);
+      await point.release();
+      const { exitCode, stderr } = await moving;
+      expect(exitCode).not.toBe(0);
+      await meanwhile(stderr);
+    } finally {
+      await repair(roles);
+    }
+    await waitUntilIdle([app]);
+    await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
+    const periods = await writePeriods();
+    expect(periods.map(({ node }) => node)).toContain('node2');
+    expect(overlaps(periods)).toEqual([]);
+  }
+
+  beforeEach(() => clearWriteLogs());
+
+  it("if the new master's Consul agent dies", () => {
+    const { strike, repair } = STRIKES['a node loses its Consul'];
+    const onNewMaster = { ...roles, old: roles.next };
+    const fault = { strike: () => strike(onNewMaster), repair: () => repair(onNewMaster) };
+    return expectOneWriter('node3', 'register@node2', fault, waitUntilResumed);
+  });
+
+  it("if the new master's peer dies", () =>
+    expectOneWriter('node3', 'register@node2', FAULTS['the peer of the new master dies'], async (stderr) => {
+      expect([await running('node1'), await running('node2')]).toEqual([0, 1]);
+      expect(stderr).toContain('may still be running on node2');
+    }));
+
+  it('if only the coordinator cannot reach the new master', () =>
+    expectOneWriter(
+      'node1',
+      'register@node2',
+      FAULTS['the two ends do not reach each other'],
+      waitUntilResumed,
+    ));
+
+  it('if the new master is the coordinator, and is cut off during the commit', () =>
+    expectOneWriter('node2', 'commit@node2', FAULTS['the new master is cut off'], waitUntilResumed));
 });
 
 it('restarts the app on a new master that stopped it during a partition and missed the commit', async () => {

@@ -17,6 +17,7 @@ import { createRequestHold, describeUnconfirmedNodes, findUnconfirmedNodes } fro
 import { createMaintenanceSwitch } from './maintenance.ts';
 import { recheckQuota } from './ownership.ts';
 import { revokeLease } from './revoke-lease.ts';
+import { preventSecondWriter } from './second-writer.ts';
 import { describeWait, type HeldStep } from './wait-report.ts';
 
 /** The generation that nodes acknowledge when the record is gone. */
@@ -220,6 +221,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
         if (kind.by === 'coordinator') return kind.undo?.(coordinatorDeps, step.action, options.signal);
         // These steps leave nothing to undo, and the node may be down or may not support them.
         if (kind.optional || step.app !== undefined) return undefined;
+        await preventSecondWriter(deps, context, step, options);
         return performer.undo(step, result, options);
       },
     } satisfies Performer,

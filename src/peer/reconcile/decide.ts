@@ -60,6 +60,8 @@ export interface UncommittedSituation {
   isReached: boolean;
   /** Consul's leader has been unreachable for longer than an election takes. */
   isLeaderUnreachable: boolean;
+  /** The leader has been unreachable for so long that the operation may soon lose its lock. */
+  isLockAtRisk: boolean;
 }
 
 export interface ReconcilePreconditions {
@@ -163,18 +165,23 @@ function decideUncommitted({
   by: coordinator,
   isReached,
   isLeaderUnreachable,
+  isLockAtRisk,
 }: UncommittedSituation): ReconcileDecision {
   const master = masterOfViewedApp(app);
-  // A new app runs nowhere else. A local coordinator undoes the operation when it loses its lock.
-  if (master === undefined || coordinator === node || isReached || !isLeaderUnreachable)
-    return { verdict: 'wait', soon: true, why: 'an operation has not finished' };
-  if (master !== node)
+  const isCutOff = isLeaderUnreachable && coordinator !== node && !isReached;
+  // A coordinator that is cut off together with this node cannot undo anything, but the other nodes can.
+  if (master !== undefined && master !== node && (isCutOff || isLockAtRisk))
     return {
       verdict: 'stop',
       why:
-        `the move to this node is not committed, so the app's master is still ${master}, ` +
-        `and neither Consul's leader nor the coordinator ${coordinator} is reachable`,
+        `the move to this node is not committed, so the app's master is still ${master}, and ` +
+        (isCutOff
+          ? `neither Consul's leader nor the coordinator ${coordinator} is reachable`
+          : "Consul's leader is unreachable"),
     };
+  // A new app runs nowhere else.
+  if (master === undefined || !isCutOff)
+    return { verdict: 'wait', soon: true, why: 'an operation has not finished' };
   return {
     verdict: 'ask',
     why:

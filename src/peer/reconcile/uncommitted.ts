@@ -23,6 +23,13 @@ const CHECK_INTERVAL_MS = 1_000;
  */
 const STOP_WHEN_UNREACHABLE_MS = LEASE_STOP_AFTER_MS;
 
+/**
+ * How long it keeps running without Consul's leader if the coordinator is reachable or local. The
+ * coordinator may be cut off too. Its lock expires 10 to 30 s later, and another peer then tries to
+ * undo the steps on this node for 3 s before it starts the previous release.
+ */
+const STOP_WITHOUT_LEADER_MS = 9_000;
+
 const STOP_GRACE_SECONDS = 2;
 
 /**
@@ -116,13 +123,14 @@ export function createUncommittedGuard(deps: {
       if (isDone && started.get(app) === entry) started.delete(app);
       return;
     }
-    const isLeaderUnreachable = time.now() - entry.confirmedAt >= STOP_WHEN_UNREACHABLE_MS;
+    const unconfirmedMs = time.now() - entry.confirmedAt;
     const decision = decideReconciliation({
       node,
       app: state.app,
       by: entry.by,
       isReached: reaches(entry.by),
-      isLeaderUnreachable,
+      isLeaderUnreachable: unconfirmedMs >= STOP_WHEN_UNREACHABLE_MS,
+      isLockAtRisk: unconfirmedMs >= STOP_WITHOUT_LEADER_MS,
     });
     if (decision.verdict === 'ask' && !entry.isLogged) logger.error({ app }, decision.why);
     entry.isLogged ||= decision.verdict === 'ask';

@@ -291,6 +291,7 @@ describe('an app that an uncommitted operation has started on a partitioned node
     by: 'n3',
     isReached: false,
     isLeaderUnreachable: true,
+    isLockAtRisk: false,
   };
   it.each<[string, Partial<UncommittedSituation>, string]>([
     ['is stopped, because its master may restart it', {}, 'stop'],
@@ -298,6 +299,18 @@ describe('an app that an uncommitted operation has started on a partitioned node
     ['keeps running while Consul may be electing a leader', { isLeaderUnreachable: false }, 'wait'],
     ['keeps running if it is new and runs nowhere else', { app: undefined }, 'wait'],
     ['keeps running if the coordinator is this node', { by: 'n1' }, 'wait'],
+    [
+      "is stopped before a reachable coordinator's lock expires",
+      { isReached: true, isLockAtRisk: true },
+      'stop',
+    ],
+    ["is stopped before this node's lock expires", { by: 'n1', isLockAtRisk: true }, 'stop'],
+    ['keeps running without a lock if it is new', { app: undefined, isLockAtRisk: true }, 'wait'],
+    [
+      'keeps running without a lock on its master',
+      { app: app('shop', 'n1'), by: 'n1', isLockAtRisk: true },
+      'wait',
+    ],
     ['keeps running and needs an operator if this node is its master', { app: app('shop', 'n1') }, 'ask'],
   ])('%s', (_what, overrides, verdict) => {
     expect(decideReconciliation({ ...partitioned, ...overrides })).toMatchObject({ verdict });

@@ -114,8 +114,21 @@ describe('an app that a move has started before its commit', () => {
     expect(done).toEqual(['6 stop shop_m.1 within 2']);
   });
 
+  it.each([
+    ['another node', 'n3'],
+    ['this node', 'n2'],
+  ])('is stopped before the lock expires if the coordinator is %s and is cut off too', async (_, by) => {
+    uncommitted.step(APP, by, start, false);
+    partition({ except: 'n3' });
+    await time.runTo(60_000);
+    expect(done).toEqual(['9 stop shop_m.1 within 2']);
+    expect(errors).toEqual([
+      expect.stringMatching(/master is still n1, and Consul's leader is unreachable$/),
+    ]);
+  });
+
   it.each<[string, () => void]>([
-    ['the coordinator is reachable', () => partition({ except: 'n3' })],
+    ['the coordinator is reachable during a slow election', () => partition({ except: 'n3', until: 8_000 })],
     ['Consul is reachable', () => reached.pop()],
     ['Consul is reachable again in time', () => partition({ until: 4_000 })],
     ['it is new and has no other master', () => partition({ knowing: undefined })],
@@ -224,8 +237,7 @@ describe('an app that a move has started before its commit', () => {
     expect(uncommitted.has(APP)).toBe(false);
   });
 
-  it('is not stopped if the coordinator is this node, or if only balanced services were started', async () => {
-    uncommitted.step(APP, 'n2', start, false);
+  it('is not stopped if only balanced services were started', async () => {
     uncommitted.step('many_m.1', 'n3', { ...start, services: ['web'] }, false);
     partition();
     await time.runTo(60_000);
