@@ -92,7 +92,16 @@ export async function startHoldNodes({
   /** Starts the proxy-related components of a peer, without any cached state. */
   const startPeer = async (node: Name, port = 0) => {
     const asides = createDiversions(nodes[node].run, IDLE_APP_LIMITS);
-    const questions = await serveHoldSubrequests(asides, { host: apps.n1.host, port });
+    const waiting = new Set<() => void>();
+    const register: typeof asides.register = (id, release) => {
+      waiting.add(release);
+      const cancel = asides.register(id, release);
+      return () => {
+        waiting.delete(release);
+        cancel();
+      };
+    };
+    const questions = await serveHoldSubrequests({ ...asides, register }, { host: apps.n1.host, port });
     const hold = { seconds, queue };
     const haproxySettings = {
       ...haproxyDefaults,
@@ -110,6 +119,7 @@ export async function startHoldNodes({
         diversions: asides,
       }),
       questions,
+      waiting,
     };
   };
   const peers = { n1: await startPeer('n1'), n2: await startPeer('n2'), n3: await startPeer('n3') };
@@ -192,6 +202,8 @@ export async function startHoldNodes({
     nodes,
     apps,
     apply,
+    /** Returns the number of requests that a node holds. */
+    waiting: (node: Name) => peers[node].waiting.size,
     /**
      * Resolves once every node serves the app, also over HTTPS, for which Caddy must first issue a
      * certificate.

@@ -55,6 +55,8 @@ it('a long poll is held and repeated in each of two restarts, and a write is nev
     await held.hold(SAME_NODE, 'held', ['n1']);
     await held.apps.n1.stop();
     expect((await write).status).toBe(503);
+    // This app restarts within a millisecond, so the hold could end before Caddy sees the interruption.
+    await expect.poll(() => held.waiting('n1'), { timeout: 10_000 }).toBe(polls.length);
     await held.apps.n1.start(instance);
     expect(held.apps.n1.polling()).toBe(0);
     await held.hold(SAME_NODE, 'returned', ['n1']);
