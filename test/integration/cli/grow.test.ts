@@ -22,21 +22,20 @@ beforeAll(async () => {
   await writeFile(join(directory, 'ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${sshd?.config} "$@"\n`, {
     mode: 0o755,
   });
-  await shell(
-    'mkdir disk store; truncate -s 2G disk.img; mkfs.ext4 -q -m 0 disk.img; mount -o loop disk.img disk',
-  );
+  await shell('mkdir disk store');
 });
 afterAll(async () => {
   await sshd?.stop();
-  await shell('umount --lazy disk');
   await rm(directory, { recursive: true });
 });
+// Each test has its own disk, because a loop device can hold the previous test's file after the unmount.
 beforeEach(async () => {
   await shell(`
+    truncate -s 2G disk.img; mkfs.ext4 -q -m 0 disk.img; mount -o loop disk.img disk
     truncate -s 512M disk/image; mkfs.btrfs -q disk/image; fallocate -l 512M disk/image
     mount -o loop,nodiscard disk/image store; head -c 1M /dev/urandom | tee rows > store/rows`);
 });
-afterEach(() => shell('umount store; rm -f disk/image'));
+afterEach(() => shell('umount store; umount --lazy disk; rm disk.img'));
 
 const grow = (...args: string[]) =>
   execa(
