@@ -23,6 +23,7 @@ const FULL = [
   'full/fire',
   'full/matrix',
   'full/membership',
+  'full/uncommitted',
   'full/up/history',
   'full/upgrade-0.3.0',
 ].map((name) => `test/${name}.test.ts`);
