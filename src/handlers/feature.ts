@@ -21,6 +21,7 @@ import type { NodeActions } from '../engine/actions/table.ts';
 import type { EngineContext } from '../engine/context.ts';
 import type { Fences } from '../engine/guards/fences.ts';
 import type { MountGuard } from '../engine/guards/mounts.ts';
+import type { OutgoingMoves } from '../engine/guards/outgoing-moves.ts';
 import type { OperationObserver } from '../engine/operations/log.ts';
 import type { Action } from '../engine/plan.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
@@ -133,6 +134,7 @@ export interface Core {
     lease: NodeLease;
     fences: Fences;
     mounts: MountGuard;
+    outgoingMoves: OutgoingMoves;
     /** Call before a step runs or is undone on this node for the coordinator `by`. */
     onStep(app: string, by: string, action: Action, undoes: boolean): void;
     /** Returns true if an uncommitted operation has run a script of the app on this node. */

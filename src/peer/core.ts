@@ -1,4 +1,5 @@
 import { lockKey } from '../app/keys.ts';
+import { deployDirectory } from '../app/record.ts';
 import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
@@ -11,6 +12,7 @@ import { createDockerEngine } from '../docker/engine.ts';
 import { engineWithRemovalHook } from '../docker/removal-hook.ts';
 import { openFences } from '../engine/guards/fences.ts';
 import { createMountGuard } from '../engine/guards/mounts.ts';
+import { openOutgoingMoves } from '../engine/guards/outgoing-moves.ts';
 import { joinObservers } from '../engine/operations/log.ts';
 import { createOperationTracker, type OperationTracker } from '../engine/operations/operation-tracker.ts';
 import { remotePerformer } from '../engine/operations/remote-steps.ts';
@@ -183,6 +185,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     lockIndex: async (app) => (await kv.get(lockKey(app), { consistent: true }))?.modifyIndex,
     logger,
   });
+  const outgoingMoves = await openOutgoingMoves(config.state, logger);
 
   // No volume may be mounted and no app started if the cluster was recovered without this node.
   await recoveryCheck;
@@ -234,7 +237,10 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     guards: {
       lease,
       fences,
-      mounts: createMountGuard(node, view, lease.keeper.forbids),
+      outgoingMoves,
+      mounts: createMountGuard(node, view, lease.keeper.forbids, ({ name, record }) =>
+        outgoingMoves.interrupted(deployDirectory(config.deploy, name, record)),
+      ),
       onStep: uncommitted.step,
       hasRunScript: uncommitted.recreatesVolumes,
     },

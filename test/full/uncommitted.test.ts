@@ -15,6 +15,7 @@ import {
   type NodeName,
   type PublishedApp,
   publish,
+  runOn,
 } from '../e2e/support.ts';
 import { clearWriteLogs, loggingCommand, overlaps, WRITE_LOG_DIR, writePeriods } from '../e2e/write-log.ts';
 
@@ -158,4 +159,41 @@ it('restarts the app on a new master that stopped it during a partition and miss
     60_000,
   );
   await expectAt(app, HOST, { master: 'node2', slave: 'node1', notes: ['one'] });
+});
+
+it('an old master that restarts during a partition does not start the app that has moved away', async () => {
+  await clearWriteLogs();
+  const point = await arm('node3', 'begin:commit@node3', 'wait');
+  const moving = covey(
+    'node3',
+    'deploy',
+    app.http,
+    'master',
+    '--master',
+    'node1',
+    '--slave',
+    'node2',
+    '--wait',
+  );
+  await point.reached(moving);
+  await lab.partition('node2');
+  await point.release();
+  expect((await moving).exitCode).toBe(0);
+  const since = new Date().toISOString();
+  await must('node2', 'docker', 'restart', 'covey-peer');
+  // The peer uses its stored records after 30 s, and they name it as the master.
+  const log = await eventually(
+    () => must('node2', 'sh', '-c', 'docker logs --since "$1" covey-peer 2>&1', 'sh', since),
+    (text) => /Starting the app|Cannot start the app/.test(text),
+    90_000,
+  );
+  expect(log).toContain('The app may have moved to node1');
+  // Docker itself starts a container with `restart: always` when its daemon restarts.
+  const filter = `label=com.docker.compose.project=${app.project}`;
+  const id = (await must('node2', 'docker', 'ps', '--all', '--quiet', '--filter', filter)).trim();
+  expect((await runOn('node2', ['docker', 'start', id])).stderr).toContain('may have moved to node1');
+  await lab.heal('node2');
+  await waitUntilIdle([app]);
+  await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
+  expect(overlaps(await writePeriods())).toEqual([]);
 });

@@ -11,6 +11,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { exists } from '../../lib/release-dirs.ts';
 import { delayField } from '../delays.ts';
+import type { OutgoingMoves } from '../guards/outgoing-moves.ts';
 import { imageIdsSchema } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
@@ -43,6 +44,10 @@ interface StartDeps extends ComposeDeps, VolumeDeps {
   regainImage: RegainImage;
 }
 
+interface StopDeps extends StartDeps {
+  outgoingMoves: Pick<OutgoingMoves, 'begin' | 'end'>;
+}
+
 interface ScriptDeps extends ComposeDeps, VolumeDeps {
   /** The directory with the operator's Docker login. */
   dockerConfig: string;
@@ -72,13 +77,19 @@ export const stopStep = defineNodeStep({
     services: serviceSubsetSchema,
     /** Set if the other services keep running. */
     partial: partialStopSchema.optional(),
+    /** The new master, if the app stops for a move. */
+    movesTo: z.string().optional(),
   }),
-  run: ({ engine }: StartDeps, { project, partial }, options) =>
-    partial ? stopReplaced(engine, project, partial, options) : stopContainers(engine, project, options),
+  run: async ({ engine, outgoingMoves }: StopDeps, { folder, project, partial, movesTo }, options) => {
+    if (partial) return stopReplaced(engine, project, partial, options);
+    if (movesTo !== undefined) await outgoingMoves.begin(folder, movesTo);
+    return stopContainers(engine, project, options);
+  },
   warnings: preStopWarningsOf,
   undo: async (deps, action, _result, options) => {
     const { folder, project, running, underscores, services, only, partial } = action;
     if (partial) return restoreReplaced(deps, { folder, project }, partial, options);
+    if (action.movesTo !== undefined) await deps.outgoingMoves.end(folder);
     const { signal, report } = options;
     if (!running) return;
     const { engine } = deps;

@@ -15,7 +15,12 @@ import { preventAutomaticStart, restoreRestartPolicies } from './restart-policie
 import { serviceContainers } from './service-containers.ts';
 import { restartRelease } from './start-dependents.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
-import { preStopWarningsOf, stopGracefully, stopInDependencyOrder } from './stop-containers.ts';
+import {
+  preStopWarningsOf,
+  stopGracefully,
+  stopInDependencyOrder,
+  UNDO_GRACE_SECONDS,
+} from './stop-containers.ts';
 
 interface ResumeDeps extends ComposeDeps {
   regainImage: RegainImage;
@@ -29,9 +34,6 @@ interface RestartDeps extends ResumeDeps {
 
 /** How long the secrets from before a restart stay in memory for its undo. */
 const SAVED_SECRETS_LIFETIME_MS = 30 * 60_000;
-
-/** The stop timeout for containers that have failed to start. */
-const UNDO_GRACE_SECONDS = 2;
 
 const selectionSchema = z.object({
   ...releaseLocationFields,

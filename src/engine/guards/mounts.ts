@@ -1,4 +1,4 @@
-import type { ClusterView } from '../../cluster/view.ts';
+import type { ClusterView, RecordedApp } from '../../cluster/view.ts';
 
 /**
  * Allows a replicated volume to be mounted only on the master in the last known record. A move
@@ -21,11 +21,15 @@ export interface MountGuard {
   ownerHere(volume: string): { name: string; volumes: readonly string[] } | undefined | null;
 }
 
-/** @param forbids returns whether an app must not run here, because it may have failed over */
+/**
+ * @param forbids returns whether an app must not run here, because it may have failed over
+ * @param mayHaveMovedTo returns the new master of an app's interrupted move. See `OutgoingMoves`.
+ */
 export function createMountGuard(
   node: string,
   view: () => ClusterView | undefined,
   forbids: (app: string) => boolean,
+  mayHaveMovedTo: (app: RecordedApp) => string | undefined = () => undefined,
 ): MountGuard {
   /**
    * Volume -> the record's generation when the volume was allowed, or undefined if it had no
@@ -47,9 +51,12 @@ export function createMountGuard(
       const app = ownerOf(volume);
       if (app && forbids(app.name))
         return `Volume ${volume} belongs to ${app.name}, which may have failed over to another node: this node does not hold its lease.`;
-      if (app === undefined || app.record.master === node || allowed.get(volume) === app.index)
-        return undefined;
-      return `Volume ${volume} belongs to ${app.name}, whose master is ${app.record.master}.`;
+      if (app === undefined || allowed.get(volume) === app.index) return undefined;
+      if (app.record.master !== node)
+        return `Volume ${volume} belongs to ${app.name}, whose master is ${app.record.master}.`;
+      const newMaster = mayHaveMovedTo(app);
+      if (newMaster === undefined) return undefined;
+      return `Volume ${volume} belongs to ${app.name}, which may have moved to ${newMaster}: this node restarted during the move.`;
     },
     allows: (volume) => allowed.has(volume) && allowed.get(volume) === ownerOf(volume)?.index,
     allow: (volumes) => {

@@ -1,5 +1,5 @@
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
-import { onlyRunningField } from '../../app/stopped.ts';
+import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
@@ -61,7 +61,7 @@ function addDestroyedAppRestore(
 
 /** Holds or reroutes requests, then stops the previous release, unless it is to be stopped last. */
 function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
-  const { identity, survey, oldSurvey = survey, inMaintenance } = input;
+  const { identity, record, survey, oldSurvey = survey, inMaintenance } = input;
   const { name, project } = identity;
   if (input.conversions) addConversionCutover(steps, input, old);
   else addCutover(steps, input, { old, survey: oldSurvey, nextSurvey: survey, inMaintenance });
@@ -74,6 +74,8 @@ function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
     images,
     running,
     ...onlyRunningField(old),
+    // No node starts a stopped app after a boot.
+    ...(record.master !== old.master && !isAppStopped(old) && { movesTo: record.master }),
   });
 }
 

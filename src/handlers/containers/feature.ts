@@ -59,6 +59,7 @@ export function containersFeature(
     engine,
     store,
     mounts: guards.mounts,
+    outgoingMoves: guards.outgoingMoves,
     regainImage,
     dockerConfig: config.docker.config,
     clusterDockerConfig: clusterCredentialDirs(config).docker,

@@ -11,9 +11,10 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import type { OutgoingMoves } from '../../engine/guards/outgoing-moves.ts';
 import { nodesThatStartedApp, readJournal, startedStepsOf } from '../../engine/journal.ts';
 import type { LeaseKeeper } from '../../lease/keeper.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ReconcilePreconditions, ReconcileSituation } from './decide.ts';
@@ -28,6 +29,7 @@ export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'dep
   /** Scans the deploy directory once. The result returns the full paths of an app's releases. */
   deployments(): Promise<(app: string) => string[]>;
   lease: Pick<LeaseKeeper, 'forbids' | 'covers'>;
+  outgoingMoves: Pick<OutgoingMoves, 'interrupted' | 'end'>;
   releases: Pick<StandbyReleases, 'isHere'>;
   /** The view that this node stored when it last ran. */
   remembered: ClusterView | undefined;
@@ -161,15 +163,33 @@ export async function queryStartPreconditions(
   { name, record }: { name: string; record: AppRecord },
   signal: AbortSignal,
 ): Promise<ReconcilePreconditions> {
+  const newMaster = deps.outgoingMoves.interrupted(deployDirectory(deps.deployRoot, name, record));
+  // An app that cannot be running on another node also starts without Consul.
+  const needsConsul = deps.lease.covers(name) || newMaster !== undefined;
+  try {
+    return await readPreconditions(deps, { name, record, needsConsul }, signal);
+  } catch (thrown) {
+    const { code, message } = asCoveyError(thrown);
+    if (newMaster === undefined || code !== 'unavailable') throw thrown;
+    const reason = `The app may have moved to ${newMaster}, and this node restarted before it learned the outcome.`;
+    throw new CoveyError(code, joinSentences([reason, message]), { cause: thrown });
+  }
+}
+
+async function readPreconditions(
+  deps: ReconcileInspectDeps,
+  app: { name: string; record: AppRecord; needsConsul: boolean },
+  signal: AbortSignal,
+): Promise<ReconcilePreconditions> {
+  const { name, record, needsConsul } = app;
   const preconditions: ReconcilePreconditions = {
     isLocked: await isAppLocked(deps, name, signal),
     isToBeUndone: false,
   };
   if (preconditions.isLocked) return preconditions;
-  preconditions.isToBeUndone = await hasPendingUndo(deps, name, record, signal);
+  preconditions.isToBeUndone = await hasPendingUndo(deps, app, signal);
   if (preconditions.isToBeUndone) return preconditions;
-  // An app without automatic failover needs no such query, so it also starts without Consul.
-  if (deps.lease.covers(name)) {
+  if (needsConsul) {
     preconditions.master = await readCurrentMaster(deps, name, signal);
     if (preconditions.master !== deps.node) return preconditions;
   }
@@ -183,20 +203,19 @@ export async function queryStartPreconditions(
  * committed its failover may still be running the app.
  */
 async function hasPendingUndo(
-  { kv, node, lease }: ReconcileInspectDeps,
-  app: string,
-  record: AppRecord,
+  { kv, node }: ReconcileInspectDeps,
+  { name, record, needsConsul }: { name: string; record: AppRecord; needsConsul: boolean },
   signal: AbortSignal,
 ): Promise<boolean> {
   try {
-    const entry = (await readJournal(kv, app, signal))?.entry;
+    const entry = (await readJournal(kv, name, signal))?.entry;
     if (entry === undefined || entry.committed) return false;
     if (automaticFailoverOf(record) && nodesThatStartedApp(entry).some((other) => other !== node))
       return true;
     return startedStepsOf(entry).some(({ step }) => step.node === node);
   } catch (thrown) {
     // No undo runs while Consul is unavailable, or from a journal that cannot be parsed.
-    if (['unavailable', 'invalid'].includes(asCoveyError(thrown).code) && !lease.covers(app)) return false;
+    if (['unavailable', 'invalid'].includes(asCoveyError(thrown).code) && !needsConsul) return false;
     throw thrown;
   }
 }

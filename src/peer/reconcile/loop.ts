@@ -210,6 +210,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       const releaseDir = deployDirectory(deps.deployRoot, name, record);
       const underscores = hasUnderscores(project, record);
       const release = { folder: releaseDir, project, underscores, ...onlyRunningField(record) };
+      await deps.outgoingMoves.end(releaseDir);
       if (decision.verdict === 'resume') {
         const isWaiting = (container: Container) => isNeverStarted(container, releaseDir);
         const onLine = (line: string) => logger.info({ app: name }, `Dependencies are ready: ${line}`);

@@ -46,6 +46,7 @@ export function createReconciler(
     cachedContainers: watched.containers.get,
     kv,
     lease: guards.lease.keeper,
+    outgoingMoves: guards.outgoingMoves,
     remembered: proxies.remembered,
     deployments: () => scanReleaseDirs(deployRoot),
     isCurrent: () => isCurrent,

@@ -95,6 +95,17 @@ it('prefers the app that may run here if two apps share a volume name', () => {
   expect(guard('n3').refusal('street-data')).toBe('Volume street-data belongs to bar, whose master is n1.');
 });
 
+it('refuses a volume on a master that restarted while the app was moving away', () => {
+  const guard = createMountGuard(
+    'n1',
+    () => view(app('foo', 'n1', { volumes: ['foo_data'] }), app('bar', 'n1', { volumes: ['bar_data'] })),
+    () => false,
+    ({ name }) => (name === 'foo' ? 'n2' : undefined),
+  );
+  expect(guard.refusal('foo_data')).toMatch(/may have moved to n2/);
+  expect(guard.refusal('bar_data')).toBeUndefined();
+});
+
 describe('the exception that a move grants', () => {
   const volumes = ['foo_data'];
 

@@ -35,6 +35,8 @@ interface Node {
   known?: string;
   journal?: string;
   consulIsAway?: boolean;
+  /** The new master of a move during which the peer restarted. */
+  movesTo?: string;
 }
 
 /** Requests a start of app `a`. Returns whether it started, and whether the caller has to retry. */
@@ -63,6 +65,7 @@ async function start(node: Node): Promise<{ started: boolean; again: boolean }> 
     },
     locks: { holder: async () => assertConsulAvailable() },
     lease: { covers: () => node.covers ?? true, forbids: () => node.forbids ?? false },
+    outgoingMoves: { interrupted: () => node.movesTo, end: async () => undefined },
     view: () => view({ name: 'a', index: 1, record: parseRecord('a', viewedRecord) }),
   });
   const again = !(await createReconcileLoop(deps).start('a', new AbortController().signal));
@@ -85,6 +88,21 @@ it.each<[string, Node, { started: boolean; again: boolean }]>([
   [
     'without automatic failover starts while Consul is unavailable',
     { consulIsAway: true, covers: false },
+    { started: true, again: false },
+  ],
+  [
+    'that was moving away waits while Consul is unavailable',
+    { consulIsAway: true, covers: false, movesTo: 'n2' },
+    { started: false, again: true },
+  ],
+  [
+    'that has moved away does not start, although the local view is outdated',
+    { record: record({ master: 'n2', slave: null }), covers: false, movesTo: 'n2' },
+    { started: false, again: false },
+  ],
+  [
+    'that was moving away starts if Consul has no journal of the move',
+    { covers: false, movesTo: 'n2' },
     { started: true, again: false },
   ],
   [

@@ -88,6 +88,7 @@ export function loopDeps(overrides: { [K in keyof ReconcileLoopDeps]?: unknown }
     kv: { get: async () => undefined },
     locks: { holder: async () => undefined },
     lease: { covers: () => false, forbids: () => false },
+    outgoingMoves: { interrupted: () => undefined, end: async () => undefined },
     deployments: async () => () => [],
     regainImage: async () => false,
     remembered: undefined,
