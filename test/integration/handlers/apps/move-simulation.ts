@@ -210,7 +210,11 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
     const { store, compose, root } = of(now.master);
     const locks = { holder: async () => undefined };
     const deps = { node: now.master, deployRoot: root, locks, kv, lease: { covers: () => false } };
-    const fakes = { ...deps, store, compose } as unknown as Parameters<typeof queryStartPreconditions>[0];
+    // The simulated nodes always reach Consul and have the current record.
+    const outgoingMoves = { interrupted: () => undefined };
+    const fakes = { ...deps, store, compose, outgoingMoves } as unknown as Parameters<
+      typeof queryStartPreconditions
+    >[0];
     const { isToBeUndone, lost } = await queryStartPreconditions(fakes, { name, record: now }, signal);
     if (lost !== undefined) trace(`does not start: ${lost}`);
     if (!isToBeUndone && lost === undefined) of(now.master).state = 'running';
