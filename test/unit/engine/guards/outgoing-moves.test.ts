@@ -2,7 +2,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { stopStep } from '../../../../src/engine/actions/containers.ts';
 import { openOutgoingMoves } from '../../../../src/engine/guards/outgoing-moves.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 let directory: string;
 let shop: string;
@@ -49,4 +51,23 @@ it('fails to begin a move that it cannot store, but still lets the release start
   await expect(moves.begin(shop, 'n2')).rejects.toMatchObject({ code: 'failed' });
   await moves.end(shop);
   expect(errors).toEqual([expect.stringContaining('outgoing-moves.json')]);
+});
+
+it('stores a move before its step stops the app, and forgets it in the undo', async () => {
+  const storedAtStop: (string | undefined)[] = [];
+  const engine = {
+    containers: async () => {
+      storedAtStop.push((await open()).interrupted(shop));
+      return [];
+    },
+  };
+  const deps = { engine, outgoingMoves: await open() } as unknown as StepFakes;
+  const { signal } = new AbortController();
+  const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
+  const release = { folder: shop, project: 'shop', images: {} };
+  const action = { kind: 'stop', ...release, running: false, movesTo: 'n2' } as const;
+  await stopStep.run(deps, action, options);
+  expect(storedAtStop[0]).toBe('n2');
+  await stopStep.undo?.(deps, action, undefined, options);
+  expect((await open()).interrupted(shop)).toBeUndefined();
 });

@@ -51,6 +51,13 @@ describe('a move creates the containers on the new master', () => {
   });
 });
 
+it('the step that stops the app names the new master only in a move', () => {
+  const stopFor = (master: string) => actionOf(plan({ before: data('n1'), after: data(master) }), 'stop@n1');
+  expect(stopFor('n2')).toMatchObject({ kind: 'stop', movesTo: 'n2' });
+  expect(stopFor('n1')).toMatchObject({ kind: 'stop' });
+  expect(stopFor('n1')).not.toHaveProperty('movesTo');
+});
+
 describe('no containers are created in advance', () => {
   it.each<[string, Case]>([
     ['for a new app', { after: data('n1') }],

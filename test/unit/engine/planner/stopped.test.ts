@@ -52,6 +52,12 @@ describe('a deploy of a stopped app', () => {
     expect(kinds(plan)).not.toContain('health');
   });
 
+  it('records no outgoing move on the old master, which would not start the app after a boot', () => {
+    const plan = deploy({ before: on('n1'), after: on('n2'), running: false }, STOPPED);
+    expect(actionOf(plan, 'stop@n1')).toMatchObject({ running: false });
+    expect(actionOf(plan, 'stop@n1')).not.toHaveProperty('movesTo');
+  });
+
   it('stops the containers that update.sh may have started', () => {
     const plan = deploy({ before: on('n1'), after: on('n1'), update: true }, STOPPED);
     expect(ids(plan).join(' ')).toContain('script@n1 halt@n1 start@n1');

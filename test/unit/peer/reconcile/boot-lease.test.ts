@@ -42,6 +42,7 @@ interface Node {
 /** Requests a start of app `a`. Returns whether it started, and whether the caller has to retry. */
 async function start(node: Node): Promise<{ started: boolean; again: boolean }> {
   let started = false;
+  let { movesTo } = node;
   const viewedRecord = node.known ?? record();
   const stored: Record<string, string | undefined> = {
     'app/a': node.record ?? viewedRecord,
@@ -53,6 +54,7 @@ async function start(node: Node): Promise<{ started: boolean; again: boolean }> 
   const deps = loopDeps({
     compose: {
       up: async () => {
+        if (movesTo !== undefined) throw new CoveyError('failed', 'The mount guard refuses the volume.');
         started = true;
       },
     },
@@ -65,7 +67,12 @@ async function start(node: Node): Promise<{ started: boolean; again: boolean }> 
     },
     locks: { holder: async () => assertConsulAvailable() },
     lease: { covers: () => node.covers ?? true, forbids: () => node.forbids ?? false },
-    outgoingMoves: { interrupted: () => node.movesTo, end: async () => undefined },
+    outgoingMoves: {
+      interrupted: () => movesTo,
+      end: async () => {
+        movesTo = undefined;
+      },
+    },
     view: () => view({ name: 'a', index: 1, record: parseRecord('a', viewedRecord) }),
   });
   const again = !(await createReconcileLoop(deps).start('a', new AbortController().signal));
