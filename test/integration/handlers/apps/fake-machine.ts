@@ -5,6 +5,7 @@ import { PINNED_FILE } from '../../../../src/docker/compose/pinned.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
 import type { NodeActions } from '../../../../src/engine/actions/table.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
+import { openOutgoingMoves } from '../../../../src/engine/guards/outgoing-moves.ts';
 import { createStepTurns } from '../../../../src/engine/guards/turns.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { StepEvent } from '../../../../src/generated/covey/v1/StepEvent.ts';
@@ -12,6 +13,7 @@ import { runStepHandler, undoStepHandler } from '../../../../src/handlers/operat
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { pathExists } from '../../../../src/lib/files.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { openVolumeStore, type VolumeStore } from '../../../../src/volumes/store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
@@ -156,6 +158,7 @@ export async function openMachine(
     dockerConfig: '',
     registration: { registered: async () => [], deregister: async () => undefined },
     mounts: { allow: () => undefined, revoke: () => undefined },
+    outgoingMoves: await openOutgoingMoves(home, createLogger({ level: 'silent' })),
     isShared: () => false,
     isPinned: () => false,
     regainImage: async () => false,

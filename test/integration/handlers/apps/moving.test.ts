@@ -33,6 +33,8 @@ it('an app loses no row and never runs twice under random faults during moves, r
     return { at, what: { fails: pick(['before', 'after'] as const) } };
   };
   expect(await world.deploy('n1', 'n2')).toBeUndefined();
+  // The invariants would also hold if every move failed.
+  expect(await world.deploy('n2', 'n1')).toBeUndefined();
   let done = 0;
   for (let round = 1; round <= ROUNDS; round += 1) {
     random = seededRandom(SEED * 1_000_003 + round);
