@@ -162,6 +162,7 @@ it('restarts the app on a new master that stopped it during a partition and miss
 });
 
 it('an old master that restarts during a partition does not start the app that has moved away', async () => {
+  await deploy('node3', app.http, ...MOVE);
   await clearWriteLogs();
   const point = await arm('node3', 'begin:commit@node3', 'wait');
   const moving = covey(
