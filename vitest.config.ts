@@ -26,6 +26,7 @@ const FULL = [
   'full/uncommitted',
   'full/up/history',
   'full/upgrade-0.3.0',
+  'full/upgrade-0.4.0',
 ].map((name) => `test/${name}.test.ts`);
 
 /**

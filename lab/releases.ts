@@ -14,7 +14,12 @@ import { images, names, root, serviceImages } from './settings.ts';
 import { composeUp, probes, waitFor } from './stack.ts';
 
 /** The commit of each released version. */
-export const RELEASES = { '0.1.0': '9fcb087', '0.2.0': '0409e8bf', '0.3.0': 'db2a3bb8' } as const;
+export const RELEASES = {
+  '0.1.0': '9fcb087',
+  '0.2.0': '0409e8bf',
+  '0.3.0': 'db2a3bb8',
+  '0.4.0': '298f471c',
+} as const;
 
 /** Removes all machines with their disks. The next `up` creates an empty cluster. */
 export async function removeMachines(options: LabOptions): Promise<void> {
