@@ -115,6 +115,8 @@ export function createProxyRoutes(deps: {
   })();
 
   const push = (base: ClusterView) => {
+    // Adding the replacements to an outdated view would drop those of the apps that it lacks.
+    remembered = undefined;
     const view = states.addTo(standIns.addTo(base));
     revisions.mark(view);
     progress = { ...progress, behindSince: progress.behindSince ?? Date.now() };

@@ -23,7 +23,7 @@ const sources = (index: number): ViewSources => ({
 const generation = ({ apps }: ClusterView) => apps[0]?.index ?? 0;
 
 /** Creates routes with a fake applier that the test controls through `state`. */
-function setUp() {
+function setUp(remembered?: ClusterView) {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
   const applied: number[] = [];
@@ -65,6 +65,7 @@ function setUp() {
     lastKnown,
     logger,
     signal: controller.signal,
+    remembered,
   });
   const reached = (index: number) => served.await('foo', index, AbortSignal.timeout(5_000));
   return { routes, served, state, applied, saved, log, controller, reached };
@@ -73,6 +74,17 @@ function setUp() {
 describe('routes', () => {
   it('have no view before the first sources', () => {
     expect(setUp().routes.view()).toBeUndefined();
+  });
+
+  it('retain the replacements of an app that the stored view lacks when a container changes', async () => {
+    const { routes } = setUp({ apps: [], maintenance: new Set(), members: [] });
+    const replacements = { names: { 'foo-web-1': ['replacement'] }, after: 0 };
+    routes.update(sources(1));
+    await routes.standIn('foo', replacements, AbortSignal.timeout(5_000));
+
+    routes.containers([]);
+
+    expect(routes.view()?.standIns).toEqual(new Map([['foo', replacements]]));
   });
 
   it('abort applying a view when a newer one arrives', async () => {
