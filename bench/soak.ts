@@ -1,6 +1,6 @@
 // Checks that idle volumes cost nothing, that the cost of frequent replication levels off, and that
 // the peers return their memory afterwards. Runs in the lab, which must be new. Every second app is
-// created with `covey up` and has a snapshot set of two volumes.
+// created with `covey up` and has a snapshot set of two volumes. One app is redeployed every minute.
 // Usage: `npm run bench:soak -- [--minutes N] [--apps N] [--idle-seconds N] [--quiet-minutes N]
 //   [--retention PATTERN] [--up]`
 // `--up` also creates the app that is replicated every five seconds with `covey up`.
@@ -15,6 +15,8 @@ import {
   integerOption,
   MASTER,
   printLine,
+  type ReplicatedApp,
+  redeployReplicatedApp,
   runOnNode,
   SLAVE,
   STORE,
@@ -42,6 +44,12 @@ parseRetention(values.retention);
 
 const SAMPLES_PER_MINUTE = 2;
 
+interface SoakApp {
+  /** Returns the app with a compose file that differs for each release. */
+  ofRelease(release: number): ReplicatedApp;
+  container: string;
+}
+
 const cleanup = createCleanup();
 const deployedApps = createCleanup();
 const signal = stopSignal();
@@ -51,18 +59,17 @@ try {
   cleanup.add(() => deployedApps.run());
   await pause(MINUTE_MS, undefined, { signal }); // A new peer releases the memory that its start needed.
   const fresh = await sampleCluster(signal);
-  const containers: string[] = [];
-  for (let index = 0; index < apps; index++) containers.push(await deploy(`${index}`, '1m', index % 2 === 0));
-  containers.push(await deploy('fast', '5s', values.up));
+  const deployed: SoakApp[] = [];
+  for (let index = 0; index < apps; index++) deployed.push(await deploy(`${index}`, '1m', index % 2 === 0));
+  deployed.push(await deploy('fast', '5s', values.up));
   await until(async () => (await sampleCluster(signal)).lateReplicas === 0 || undefined, {
     timeout: 5 * MINUTE_MS,
     signal,
     describe: () => 'Some volumes have no current replica.',
   });
   if (idleSeconds > 0) await checkIdleVolumes();
-  for (const name of containers)
-    await runOnNode(MASTER, ['docker', 'exec', name, 'touch', '/tmp/write'], { signal });
-  await soak();
+  for (const app of deployed) await startWriting(app);
+  await soak(deployed);
   const busy = await sampleCluster(signal);
   await deployedApps.run();
   await pause(quietMinutes * MINUTE_MS, undefined, { signal }); // the period that is measured
@@ -71,8 +78,8 @@ try {
   await cleanup.run();
 }
 
-/** Deploys an app that does not write yet, and returns the name of its container. */
-async function deploy(suffix: string, interval: string, hasSets: boolean): Promise<string> {
+/** Deploys an app that does not write yet. */
+async function deploy(suffix: string, interval: string, hasSets: boolean): Promise<SoakApp> {
   const name = `bench-soak-${suffix}`;
   const volumes = hasSets ? ['data', 'files'] : ['data'];
   const labels = { 'covey.replicate': interval, 'covey.retention': values.retention };
@@ -84,19 +91,20 @@ async function deploy(suffix: string, interval: string, hasSets: boolean): Promi
     command: volumes.map((each) => `/${each}`),
     volumes: volumes.map((each) => `${each}:/${each}`),
   };
-  const project = await deployReplicatedApp(
-    {
-      name,
-      command: hasSets ? 'up' : 'deploy',
-      files: new URL('soak/app/', import.meta.url),
-      services: { writer },
-      volumes: Object.fromEntries(volumes.map((each) => [each, labels])),
-    },
-    deployedApps,
-    signal,
-  );
+  const ofRelease = (release: number): ReplicatedApp => ({
+    name,
+    command: hasSets ? 'up' : 'deploy',
+    files: new URL('soak/app/', import.meta.url),
+    services: { writer: { ...writer, environment: { RELEASE: `${release}` } } },
+    volumes: Object.fromEntries(volumes.map((each) => [each, labels])),
+  });
+  const project = await deployReplicatedApp(ofRelease(0), deployedApps, signal);
   printLine(`deployed ${name}`);
-  return `${project}-writer-1`;
+  return { ofRelease, container: `${project}-writer-1` };
+}
+
+async function startWriting({ container }: SoakApp): Promise<void> {
+  await runOnNode(MASTER, ['docker', 'exec', container, 'touch', '/tmp/write'], { signal });
 }
 
 async function checkIdleVolumes(): Promise<void> {
@@ -110,7 +118,7 @@ async function checkIdleVolumes(): Promise<void> {
   printLine(`\n${idleVolumesTable(before, await sampleCluster(signal))}\n`);
 }
 
-async function soak(): Promise<void> {
+async function soak(deployed: readonly SoakApp[]): Promise<void> {
   const count = SOAK_WINDOWS * Math.ceil((minutes * SAMPLES_PER_MINUTE) / SOAK_WINDOWS);
   const startedAt = Date.now();
   const samples = [];
@@ -123,6 +131,10 @@ async function soak(): Promise<void> {
     printLine(
       `minute ${minute.toFixed(1)}: ${master.snapshots} and ${slave.snapshots} snapshots, ${master.memoryKib} and ${slave.memoryKib} KiB, ${lateReplicas} late`,
     );
+    const app = deployed[Math.floor(index / SAMPLES_PER_MINUTE) % deployed.length];
+    if (app === undefined || index % SAMPLES_PER_MINUTE !== 1) continue;
+    await redeployReplicatedApp(app.ofRelease(index + 1), signal);
+    await startWriting(app);
   }
   printLine(`\n${soakTable(samples, minutes)}`);
 }

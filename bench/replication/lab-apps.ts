@@ -37,7 +37,7 @@ export async function deleteSubvolumesAt(prefix: string): Promise<void> {
   for (const node of [MASTER, SLAVE]) await runOnNode(node, ['sh', '-c', script, 'sh', prefix]);
 }
 
-interface ReplicatedApp {
+export interface ReplicatedApp {
   name: string;
   /** `up` replicates the volumes as snapshot sets. */
   command: 'deploy' | 'up';
@@ -63,11 +63,20 @@ export async function deployReplicatedApp(
       throw new Error(`Cannot destroy ${name}: ${stderr}`);
     await deleteSubvolumesAt(`${STORE}/snapshots/${project}_`);
   });
-  const source = app.command === 'up' ? ['--branch', 'master', '--name', name, '--yes'] : ['master'];
-  await runOnNode(MASTER, ['covey', app.command, url, ...source, '--master', MASTER, '--slave', SLAVE], {
+  await deployFrom(url, app, signal);
+  return project;
+}
+
+/** Deploys a new commit of an app from `deployReplicatedApp`. */
+export async function redeployReplicatedApp(app: ReplicatedApp, signal: AbortSignal): Promise<void> {
+  await deployFrom(await publish(app), app, signal);
+}
+
+async function deployFrom(url: string, { name, command }: ReplicatedApp, signal: AbortSignal): Promise<void> {
+  const source = command === 'up' ? ['--branch', 'master', '--name', name, '--yes'] : ['master'];
+  await runOnNode(MASTER, ['covey', command, url, ...source, '--master', MASTER, '--slave', SLAVE], {
     signal,
   });
-  return project;
 }
 
 async function publish({ name, files, services, volumes }: ReplicatedApp): Promise<string> {
