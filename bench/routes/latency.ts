@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { waitForResponse } from './http.ts';
-import { cpuOf, waitUntilIdle } from './process.ts';
+import { threadCpuMsOf, waitUntilIdle } from './process.ts';
 import { type BenchApp, hostOf, SELF } from './records.ts';
 import { OTHERS, type Stage, UPSTREAM } from './stage.ts';
 
@@ -46,7 +46,7 @@ export async function measureChanges(
   const cpu: number[] = [];
   for (let index = 0; index < samples; index++) {
     await stage.check();
-    const before = await cpuOf(pid);
+    const before = await threadCpuMsOf(pid);
     const { app, host, body } = kind === 'map' ? switchMaster(stage, index) : addDomain(stage, index);
     const startedAt = performance.now();
     await stage.write(app);
@@ -54,7 +54,7 @@ export async function measureChanges(
     times.push(performance.now() - startedAt);
     await pause(SPACING_MS, undefined, { signal });
     await waitUntilIdle(pid, signal);
-    cpu.push(((await cpuOf(pid)) - before) * 1000);
+    cpu.push((await threadCpuMsOf(pid)) - before);
   }
   return { times, cpu };
 }

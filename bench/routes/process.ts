@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { run } from '../../lab/run.ts';
 
@@ -12,6 +12,16 @@ export async function cpuOf(pid: number): Promise<number> {
   // are fields 14 and 15.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+}
+
+/**
+ * Returns the CPU time of a process's current threads, in milliseconds. `cpuOf` has a resolution of
+ * only 10 ms.
+ */
+export async function threadCpuMsOf(pid: number): Promise<number> {
+  const threads = await readdir(`/proc/${pid}/task`);
+  const stats = await Promise.all(threads.map((id) => readFile(`/proc/${pid}/task/${id}/schedstat`, 'utf8')));
+  return stats.reduce((sum, stat) => sum + Number.parseInt(stat, 10), 0) / 1e6;
 }
 
 /** Returns the current and the peak resident memory of a process, in MiB. */
