@@ -23,6 +23,7 @@ import {
   maintenanceStateOf,
 } from '../app/maintenance.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
+import { changedRange } from '../lib/incremental.ts';
 import { readJson } from '../lib/json.ts';
 import type { Logger } from '../lib/logger.ts';
 import { retry } from '../lib/retry.ts';
@@ -60,14 +61,18 @@ function reconcile<E extends Entry>(
   { apps, known }: ConsulEntries<E>,
   remembered: readonly E[] = [],
 ): Reconciled<E> {
-  const inConsul = new Map(apps.map((entry) => [entry.key, entry]));
   const lastKnownEntries = new Map(known.map((entry) => [entry.key.slice(LAST_KNOWN_PREFIX.length), entry]));
-  const before = new Map(remembered.map((entry) => [entry.key, entry]));
+  // An entry that this node already uses stays in effect, unless its app has a last known state.
+  const { added, removed } = changedRange(remembered, apps);
   const keys = new Set([
-    ...inConsul.keys(),
-    ...before.keys(),
+    ...[...added, ...removed].map(({ key }) => key),
     ...[...lastKnownEntries.keys()].map((app) => APP_PREFIX + app),
   ]);
+  const byKey = (entries: readonly E[]) =>
+    new Map(entries.filter(({ key }) => keys.has(key)).map((entry) => [entry.key, entry]));
+  const inConsul = byKey(apps);
+  const before = byKey(remembered);
+  const overruled = new Set<E | undefined>();
   const result: Reconciled<E> = { apps: [], disputes: [], unpublished: [] };
   for (const key of keys) {
     const app = key.slice(APP_PREFIX.length);
@@ -75,21 +80,17 @@ function reconcile<E extends Entry>(
     const lastKnownEntry = lastKnownEntries.get(app);
     const last = before.get(key);
     // An empty name is the `app/` folder key that Consul's web UI creates. It is not an app.
-    if (app === '' || (consulEntry && !lastKnownEntry && (!last || last.value === consulEntry.value))) {
-      if (consulEntry) result.apps.push(consulEntry);
+    if (app === '' || (consulEntry && !lastKnownEntry && (!last || last.value === consulEntry.value)))
       continue;
-    }
     const lastKnown: KnownAppState | undefined = lastKnownEntry && parseLastKnown(lastKnownEntry.value);
     const source = chooseRecordSource(app, {
       inConsul: consulEntry?.value,
       known: lastKnown,
       remembered: last?.value,
     });
+    if (source === 'inConsul' && consulEntry) continue;
+    overruled.add(consulEntry);
     if (source === undefined) continue;
-    if (source === 'inConsul' && consulEntry) {
-      result.apps.push(consulEntry);
-      continue;
-    }
     const authoritative =
       source === 'known' && lastKnownEntry && lastKnown && 'record' in lastKnown
         ? { ...lastKnownEntry, key, value: lastKnown.record }
@@ -108,6 +109,7 @@ function reconcile<E extends Entry>(
         lastKnownIndex: lastKnownEntry?.modifyIndex ?? 0,
       });
   }
+  result.apps = apps.filter((entry) => !overruled.has(entry)).concat(result.apps);
   if (result.disputes.length > 0) {
     result.apps.sort((a, b) => (a.key < b.key ? -1 : 1));
     result.disputes.sort((a, b) => (a.app < b.app ? -1 : 1));

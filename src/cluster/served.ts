@@ -1,6 +1,6 @@
 import { joinSentences } from '../lib/output-block.ts';
 import { createWatched } from '../lib/watched.ts';
-import { type ClusterView, isHoldAheadOfRecord } from './view.ts';
+import { appIn, type ClusterView, isHoldAheadOfRecord, type ViewedApp } from './view.ts';
 
 /** A rejected part of an app's configuration. The last working version of the part stays active. */
 export interface QuarantinedPart {
@@ -28,31 +28,33 @@ export interface ServedRoutes {
 
 export function createServedRoutes(): ServedRoutes {
   const state = createWatched<
-    { generations: ReadonlyMap<string, number>; quarantines: readonly QuarantinedPart[] } | undefined
+    { view: ClusterView; generation: number; quarantines: readonly QuarantinedPart[] } | undefined
   >(undefined);
 
   return {
     applied: (view, quarantines) => {
-      const generationOf = ({ name, index }: ClusterView['apps'][number]) => {
-        const hold = view.holds?.get(name);
-        // An open hold is not served until the record that was committed with it has arrived.
-        return hold === undefined || isHoldAheadOfRecord(hold, index) ? index : Math.max(index, hold.index);
-      };
-      const generations = new Map(view.apps.map((app) => [app.name, generationOf(app)]));
-      state.set({ generations, quarantines });
+      const generation = view.apps.reduce((highest, app) => Math.max(highest, generationOf(view, app)), 0);
+      state.set({ view, generation, quarantines });
     },
     await: (app, generation, signal) =>
       state.until((served) => {
         if (served === undefined) return undefined;
-        const reached = served.generations.get(app);
+        const found = appIn(served.view, app);
+        const reached = found && generationOf(served.view, found);
         if (generation === 0 ? reached !== undefined : !(reached !== undefined && reached >= generation))
           return undefined;
         const quarantined = served.quarantines.filter((each) => each.app === app);
         return joinSentences(quarantined.map(({ error }) => error));
       }, signal),
     quarantines: () => state.get()?.quarantines ?? [],
-    generation: () => Math.max(0, ...(state.get()?.generations.values() ?? [])),
+    generation: () => state.get()?.generation ?? 0,
   };
+}
+
+function generationOf({ holds }: ClusterView, { name, index }: ViewedApp): number {
+  const hold = holds?.get(name);
+  // An open hold is not served until the record that was committed with it has arrived.
+  return hold === undefined || isHoldAheadOfRecord(hold, index) ? index : Math.max(index, hold.index);
 }
 
 /**

@@ -12,7 +12,8 @@ import { maintenanceStateOf } from '../app/maintenance.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import type { ConsulMembers } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { writeIfChanged } from '../lib/files.ts';
+import { incrementalFlatMap } from '../lib/incremental.ts';
+import { createJsonWriter } from '../lib/json-writer.ts';
 import type { Logger } from '../lib/logger.ts';
 import { loadState, logStateLoss } from '../lib/state-file.ts';
 import type { ViewSources } from './view.ts';
@@ -38,6 +39,10 @@ const cachedSourcesSchema = z.object({
 
 export function openSourcesCache(directory: string, logger: Pick<Logger, 'error'>): SourcesCache {
   const path = join(directory, 'routes.json');
+  const writeJson = createJsonWriter(path);
+  const storedEntriesOf = incrementalFlatMap((entry: ViewSources['apps'][number]) => [
+    entrySchema.parse(entry),
+  ]);
   let writing = Promise.resolve();
   return {
     // Losing the file is safe, because a node without records refuses to mount replicated volumes.
@@ -51,10 +56,10 @@ export function openSourcesCache(directory: string, logger: Pick<Logger, 'error'
       }),
     save: async (sources) => {
       const write = async () => {
-        await writeIfChanged(path, JSON.stringify(cachedSourcesSchema.parse(sources)));
+        const others = cachedSourcesSchema.parse({ ...sources, apps: [] });
+        await writeJson({ ...others, apps: storedEntriesOf(sources.apps) });
       };
-      // Writes run one at a time, so that the newest is written last and no write compares its
-      // content with a file that is about to change.
+      // Writes run one at a time, so that the newest is written last.
       writing = writing.then(write, write);
       return writing;
     },

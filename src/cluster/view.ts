@@ -8,6 +8,8 @@ import { parseSwarm, type SwarmKey, swarmKeyOf } from '../app/swarm.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import type { Member } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { incrementalFlatMap } from '../lib/incremental.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import { type Cordon, parseCordon } from '../placement/cordon.ts';
 import { isHaproxyIdentifier } from '../render/haproxy/line.ts';
 
@@ -42,16 +44,11 @@ interface Index {
 }
 
 /** Cached per list, because callers that loop over thousands of apps do a lookup for each one. */
-const indexes = new WeakMap<readonly ViewedApp[], Index>();
-
-function indexOf(apps: readonly ViewedApp[]): Index {
-  const found = indexes.get(apps) ?? {
-    recorded: apps.filter((app) => 'record' in app),
-    byName: new Map(apps.map((app) => [app.name, app])),
-  };
-  indexes.set(apps, found);
-  return found;
-}
+const indexOf = memoizeByObject((apps: readonly ViewedApp[]): Index => {
+  const byName = new Map<string, ViewedApp>();
+  for (const app of apps) byName.set(app.name, app);
+  return { recorded: apps.filter((app) => 'record' in app), byName };
+});
 
 /** A swarm key with either its value or the reason why the value is unreadable. */
 type ViewedSwarm = { key: string; index: number } & ({ value: SwarmKey } | { error: string });
@@ -98,7 +95,7 @@ export interface RecordConflict {
 
 /** The cluster state from which a node derives its routes. */
 export interface ClusterView {
-  apps: ViewedApp[];
+  apps: readonly ViewedApp[];
   maintenance: ReadonlySet<string>;
   members: readonly Pick<Member, 'name' | 'address'>[];
   /** Absent if there are no swarm keys. */
@@ -142,10 +139,14 @@ export interface ViewSources extends MaintenanceState {
 }
 
 /**
- * Builds a view. `read` parses an app and `parseKeyValue` a swarm key, from its name, value and index.
+ * Builds a view. `read` parses the apps' entries, and `readKey` a swarm key from its name, value and index.
  */
-export function viewOf(sources: ViewSources, read = readApp, readKey = readSwarm): ClusterView {
-  const apps = readApps(sources.apps, read);
+export function viewOf(
+  sources: ViewSources,
+  read: (entries: ViewSources['apps']) => readonly ViewedApp[] = readApps,
+  readKey = readSwarm,
+): ClusterView {
+  const apps = read(sources.apps);
   const restoredMaintenance = restoredMaintenanceApps(sources);
   return {
     apps,
@@ -184,11 +185,13 @@ export function readApps(entries: ViewSources['apps'], read = readApp): ViewedAp
  * unreadable, because that record could name any volume.
  */
 export function replicatedVolumesIn(view: Pick<ClusterView, 'apps'>): ReadonlySet<string> | undefined {
-  const apps = recordedAppsIn(view);
-  return apps.length < view.apps.length
-    ? undefined
-    : new Set(apps.flatMap(({ record }) => snapshottedVolumes(record)));
+  return recordedAppsIn(view).length < view.apps.length ? undefined : setOf(volumesOf(view.apps));
 }
+
+const volumesOf = incrementalFlatMap((app: ViewedApp) =>
+  'record' in app ? snapshottedVolumes(app.record) : [],
+);
+const setOf = memoizeByObject((volumes: readonly string[]) => new Set(volumes));
 
 /**
  * Adds the apps' masters to the members. A booting node discovers members one by one, but has the
@@ -196,13 +199,16 @@ export function replicatedVolumesIn(view: Pick<ClusterView, 'apps'>): ReadonlySe
  */
 function withMasters(members: ClusterView['members'], apps: readonly ViewedApp[]): ClusterView['members'] {
   const addresses = new Map(members.map(({ name, address }) => [name, address]));
-  for (const { record } of recordedAppsIn({ apps })) {
-    const { master, ip } = record;
-    // An invalid node name or address is a fault of that app, and must not affect other apps.
-    if (!addresses.has(master) && isIP(ip) !== 0 && isHaproxyIdentifier(master)) addresses.set(master, ip);
-  }
+  for (const { name, address } of mastersOf(apps)) if (!addresses.has(name)) addresses.set(name, address);
   return [...addresses].map(([name, address]) => ({ name, address }));
 }
+
+/** An invalid node name or address is a fault of that app, and must not affect other apps. */
+const mastersOf = incrementalFlatMap((app: ViewedApp) => {
+  if (!('record' in app)) return [];
+  const { master, ip } = app.record;
+  return isIP(ip) !== 0 && isHaproxyIdentifier(master) ? [{ name: master, address: ip }] : [];
+});
 
 export function readApp(name: string, value: string, index: number): ViewedApp {
   try {
@@ -225,29 +231,27 @@ function readSwarm(key: string, value: string, index: number): ViewedSwarm {
  * unchanged keeps its object identity, so it is not parsed, validated or rendered again.
  */
 export function createViewBuilder(): (sources: ViewSources) => ClusterView {
-  const apps = memoizeByEntry(readApp);
-  const keys = memoizeByEntry(readSwarm);
-  return (sources) => viewOf(sources, apps(), keys());
+  let last: ClusterView | undefined;
+  const values = new WeakMap<ViewedApp | ViewedSwarm, string>();
+
+  /** An entry may be a new object with the same content, such as the record of a conflict. */
+  const reusing =
+    <T extends ViewedApp | ViewedSwarm>(read: Read<T>, findLast: (name: string) => T | undefined): Read<T> =>
+    (name, value, index) => {
+      const before = findLast(name);
+      const parsed =
+        before?.index === index && values.get(before) === value ? before : read(name, value, index);
+      // Store the newest string, which other code also references, to avoid two copies in memory.
+      values.set(parsed, value);
+      return parsed;
+    };
+  const readChanged = reusing(readApp, (name) => appIn(last, name));
+  const apps = incrementalFlatMap((entry: ViewSources['apps'][number]) => readApps([entry], readChanged));
+  const readKey = reusing(readSwarm, (name) => last?.swarm?.find(({ key }) => key === name));
+  return (sources) => {
+    last = viewOf(sources, apps, readKey);
+    return last;
+  };
 }
 
 type Read<T> = (name: string, value: string, index: number) => T;
-
-/**
- * Returns a function that creates the reader for one view. Each reader reuses the results of the
- * previous view's reader.
- */
-function memoizeByEntry<T extends { index: number }>(read: Read<T>): () => Read<T> {
-  let current = new Map<string, { value: string; made: T }>();
-  return () => {
-    const previous = current;
-    current = new Map();
-    return (name, value, index) => {
-      const before = previous.get(name);
-      const isSame = before?.value === value && before.made.index === index;
-      const made = isSame ? before.made : read(name, value, index);
-      // Store the newest string, which other code also references, to avoid two copies in memory.
-      current.set(name, { value, made });
-      return made;
-    };
-  };
-}

@@ -42,12 +42,17 @@ export function decodeKvItem(item: KvItem): KvEntry {
 /** The text between two items. It cannot occur in a JSON string, where quotes are escaped. */
 const ITEM_BOUNDARY = Buffer.from('},{"LockIndex":');
 
-/** A range of bytes in a response, with the entries in it. It normally contains one. */
+const COMMA = 0x2c;
+
+/** A part of a response, with the entries in it. It normally contains one. */
 interface Segment {
-  start: number;
-  end: number;
+  /** In bytes, without the comma that follows. */
+  length: number;
   entries: readonly KvEntry[];
 }
+
+/** The number of segments that the parser first tries to reuse with one comparison. */
+const SEGMENTS_PER_RUN = 32;
 
 /**
  * Returns a parser for the successive JSON responses to a recursive read. Consul sends all entries
@@ -64,19 +69,43 @@ export function createKvListParser(): (body: Buffer) => KvEntry[] {
     const items = body.subarray(1, -1);
     const segments: Segment[] = [];
     const all: KvEntry[] = [];
-    let next = 0;
-    for (let start = 0; start < items.length; ) {
+    let start = 0;
+    /** The next segment of the previous response. A wrong guess only causes more parsing. */
+    const old = { at: 0, start: 0 };
+
+    function reuse(count: number): readonly Segment[] | undefined {
+      const run = previous.segments.slice(old.at, old.at + count);
+      const length = run.reduce((sum, segment) => sum + segment.length + 1, -1);
+      const end = start + length;
+      if (run.length === 0 || end > items.length) return undefined;
+      // Equal bytes are complete items, so a comma or the end of the list follows them.
+      if (end < items.length && items[end] !== COMMA) return undefined;
+      return items.compare(previous.items, old.start, old.start + length, start, end) === 0 ? run : undefined;
+    }
+
+    function parseNext(): Segment {
       const boundary = items.indexOf(ITEM_BOUNDARY, start);
       const end = boundary === -1 ? items.length : boundary + 1;
-      const old = previous.segments[next];
-      const isSame = old !== undefined && items.compare(previous.items, old.start, old.end, start, end) === 0;
-      const entries = isSame ? old.entries : parseItems(`[${items.toString('utf8', start, end)}]`);
-      // Consul sorts by key. A wrong guess of the next segment only causes more parsing.
-      while (isAtOrBefore(previous.segments[next]?.entries[0], entries[0])) next += 1;
-      segments.push({ start, end, entries });
-      for (const entry of entries) all.push(entry);
-      start = end + 1;
+      return { length: end - start, entries: parseItems(`[${items.toString('utf8', start, end)}]`) };
     }
+
+    /** Skips the previous response's segments up to this one, in Consul's order of keys. */
+    function skipTo(segment: Segment): void {
+      for (let next = previous.segments[old.at]; next; next = previous.segments[old.at]) {
+        if (next !== segment && !isAtOrBefore(next.entries[0], segment.entries[0])) return;
+        old.at += 1;
+        old.start += next.length + 1;
+        if (next === segment) return;
+      }
+    }
+
+    while (start < items.length)
+      for (const segment of reuse(SEGMENTS_PER_RUN) ?? reuse(1) ?? [parseNext()]) {
+        skipTo(segment);
+        segments.push(segment);
+        for (const entry of segment.entries) all.push(entry);
+        start += segment.length + 1;
+      }
     previous = { items, segments };
     return all;
   };

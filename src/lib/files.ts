@@ -81,14 +81,23 @@ export async function writeIfChanged(
   text: string,
   { sync = false }: { sync?: boolean } = {},
 ): Promise<boolean> {
-  // Compare bytes, because a state file with thousands of apps would be a string of megabytes.
   const bytes = Buffer.from(text);
   if ((await readBytesIfExists(path))?.equals(bytes)) return false;
+  // Without `flush`, a file system may persist the rename long before the content.
+  await replaceFile(path, (temporary) => writeFile(temporary, bytes, { flush: true }), { sync });
+  return true;
+}
+
+/** Like `writeIfChanged`, for the content that `write` writes and flushes to a temporary path. */
+export async function replaceFile(
+  path: string,
+  write: (temporary: string) => Promise<void>,
+  { sync = false }: { sync?: boolean } = {},
+): Promise<void> {
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
     await mkdir(dirname(path), { recursive: true });
-    // Without `flush`, a file system may persist the rename long before the content.
-    await writeFile(temporary, bytes, { flush: true });
+    await write(temporary);
     await rename(temporary, path);
     if (sync) await syncDirectory(dirname(path));
   } catch (cause) {
@@ -96,7 +105,6 @@ export async function writeIfChanged(
     await rm(temporary, { force: true }).catch(() => undefined);
     throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}.`, { cause });
   }
-  return true;
 }
 
 /**

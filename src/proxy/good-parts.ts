@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { writeIfChanged } from '../lib/files.ts';
+import { createJsonWriter } from '../lib/json-writer.ts';
 import type { Logger } from '../lib/logger.ts';
 import { loadState, logStateLoss } from '../lib/state-file.ts';
 import type { CaddyApp } from '../render/caddy.ts';
@@ -104,6 +104,7 @@ const storedSchema = z.object({
 
 export function createGoodPartsStore(directory: string, logger: Logger): GoodPartsStore {
   const path = join(directory, 'good-parts.json');
+  const writeJson = createJsonWriter(path);
   return {
     load: async () => {
       const state = await loadState(path, {
@@ -119,8 +120,7 @@ export function createGoodPartsStore(directory: string, logger: Logger): GoodPar
     },
     save: async ({ caddy, haproxy, hosts }) => {
       const { apps, swarm } = splitHaproxyParts(haproxy);
-      const state = { caddy: [...caddy.values()], haproxy: apps, swarm, hosts: [...hosts] };
-      await writeIfChanged(path, JSON.stringify(state));
+      await writeJson({ caddy: [...caddy.values()], haproxy: apps, swarm, hosts: [...hosts] });
     },
   };
 }

@@ -42,6 +42,23 @@ describe('createKvListParser', () => {
     );
   });
 
+  test('returns the entries of long responses after entries were changed, added or deleted', () => {
+    const anyEdit = fc.tuple(fc.nat(199), fc.constantFrom(undefined, 'one', 'two', 'longer'));
+    fc.assert(
+      fc.property(fc.array(fc.array(anyEdit, { maxLength: 3 })), (rounds) => {
+        const parse = createKvListParser();
+        const values: (string | undefined)[] = Array.from({ length: 200 }, (_, at) =>
+          at % 2 === 0 ? 'one' : undefined,
+        );
+        for (const edits of [[], ...rounds]) {
+          for (const [at, value] of edits) values[at] = value;
+          const entries = values.flatMap((value, at) => (value ? entry(`${1000 + at}`, value) : []));
+          expect(parse(responseOf(entries))).toEqual(entries);
+        }
+      }),
+    );
+  });
+
   test('reuses the unchanged entries if others were changed, added and deleted at once', () => {
     const parse = createKvListParser();
     const before = parse(responseOf(['a', 'b', 'c', 'e', 'f', 'g', 'h'].map((key) => entry(key))));
