@@ -11,7 +11,8 @@ import { createAppStopper } from '../lease/stopping.ts';
 import { type HostWatchdog, openWatchdog } from '../lease/watchdog.ts';
 import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../lib/clock.ts';
 import type { Logger } from '../lib/logger.ts';
-import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from './view.ts';
+import { createNodeQuery } from './app-queries.ts';
+import { type ClusterView, recordOf } from './view.ts';
 
 /**
  * If the previous peer has crashed within this time of its start, this one renews the lease only once it
@@ -71,16 +72,7 @@ export async function startLease(deps: {
     signs: createLeaseObserver(whileAwakeClock.now),
     time: whileAwakeClock,
     follow: (view, start) => {
-      let last: { view: ClusterView | undefined; own: string[] | undefined } = {
-        view: undefined,
-        own: undefined,
-      };
-      // Cached by view, because the keeper calls this for each of possibly thousands of apps.
-      const own = () => {
-        const current = view();
-        if (current !== last.view) last = { view: current, own: leasedAppsOf(node, current) };
-        return last.own;
-      };
+      const own = () => leasedAppsOf(node, view());
       keeper.trackApps(own, start, (app) => recordOf(view(), app)?.slave ?? undefined);
     },
     close: async () => {
@@ -93,13 +85,10 @@ export async function startLease(deps: {
 }
 
 /** Returns this master's apps that have automatic failover and a slave to fail over to. */
-export function leasedAppsOf(node: string, view: ClusterView | undefined): string[] | undefined {
-  const isCovered = ({ record }: RecordedApp) =>
-    record.master === node && record.slave !== null && automaticFailoverOf(record);
-  return (
-    view &&
-    recordedAppsIn(view)
-      .filter(isCovered)
-      .map(({ name }) => name)
-  );
+export function leasedAppsOf(node: string, view: ClusterView | undefined): readonly string[] | undefined {
+  return view && leasedAppNames(node, view);
 }
+
+const leasedAppNames = createNodeQuery(({ name, record }, node) =>
+  record.master === node && record.slave !== null && automaticFailoverOf(record) ? [name] : [],
+);

@@ -1,7 +1,7 @@
 import { backupIntervalMs } from '../../app/definition/backup.ts';
 import { type Hours, nextTimeWithinHours } from '../../app/hours.ts';
 import { CLUSTER_APP_NAME } from '../../app/keys.ts';
-import { recordedAppsIn } from '../../cluster/view.ts';
+import { appsOfMaster } from '../../cluster/app-queries.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
@@ -149,8 +149,8 @@ export function backupJobs(deps: {
     jobs: (view) => {
       const { every: defaultIntervalMs = 0, hours, last } = backupState() ?? {};
       if (defaultIntervalMs === 0) return [];
-      return recordedAppsIn(view)
-        .filter(({ record }) => record.master === node && !record.importing)
+      return appsOfMaster(node, view)
+        .filter(({ record }) => !record.importing)
         .flatMap(({ name: app, record }): ScheduledJob[] => {
           const every = backupIntervalMs(record, defaultIntervalMs);
           if (every === 0) return [];

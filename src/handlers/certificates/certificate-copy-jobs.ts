@@ -1,8 +1,9 @@
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { validSiteHosts } from '../../app/definition/sites.ts';
-import { areRelayed, findSharedHosts } from '../../app/shared-hosts.ts';
+import { areRelayed } from '../../app/shared-hosts.ts';
+import { createNodeQuery, sharedHostsIn } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { previewWildcardsOf } from '../../proxy/certificates/preview-wildcards.ts';
 import { withNextSites } from '../../proxy/cutover/next-sites.ts';
@@ -94,7 +95,7 @@ function previewCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
 
 /** Returns a copy from each other node of the hosts that this node shares with it. */
 function sharedHostCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
-  return findSharedHosts(recordedAppsIn(view)).flatMap(([host, sharing]) => {
+  return sharedHostsIn(view).flatMap(([host, sharing]) => {
     const local = sharing.find(({ record }) => record.master === node);
     if (local === undefined || !areRelayed(sharing)) return [];
     const others = new Set(sharing.map(({ record }) => record.master).filter((master) => master !== node));
@@ -102,11 +103,9 @@ function sharedHostCopiesOf(node: string, view: ClusterView): CertificateCopy[] 
   });
 }
 
-function appCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
-  return recordedAppsIn(view).flatMap(({ name, record }) => {
-    const isServed = balancedServicesOn(node, record).length > 0;
-    if (record.master === node || (record.slave !== node && !isServed)) return [];
-    const hosts = validSiteHosts(name, record);
-    return hosts.length === 0 ? [] : [{ app: name, master: record.master, hosts, isServed }];
-  });
-}
+const appCopiesOf = createNodeQuery(({ name, record }, node): CertificateCopy[] => {
+  const isServed = balancedServicesOn(node, record).length > 0;
+  if (record.master === node || (record.slave !== node && !isServed)) return [];
+  const hosts = validSiteHosts(name, record);
+  return hosts.length === 0 ? [] : [{ app: name, master: record.master, hosts, isServed }];
+});

@@ -1,12 +1,12 @@
 import { validSiteHosts } from '../../app/definition/sites.ts';
-import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
+import { createNodeQuery } from '../../cluster/app-queries.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers } from '../../consul/members.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { memoizeByObject } from '../../lib/memoize.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
@@ -145,14 +145,16 @@ export function outageCertificateJobs(deps: {
   };
 }
 
-/** Returns the hosts of apps by master. A slave already has its apps' certificates on disk. */
+/** Returns the hosts of apps by master. */
 function remoteHostsOf(node: string, view: ClusterView): Map<string, string[]> {
-  const remote = recordedAppsIn(view).filter(({ record }) => record.master !== node && record.slave !== node);
-  const groups = Map.groupBy(
-    remote.filter((app) => hostsOf(app).length > 0),
-    ({ record }) => record.master,
-  );
-  return new Map([...groups].map(([master, apps]) => [master, apps.flatMap(hostsOf)]));
+  const groups = Map.groupBy(remoteSitesOf(node, view), ({ master }) => master);
+  return new Map([...groups].map(([master, sites]) => [master, sites.map(({ host }) => host)]));
 }
 
-const hostsOf = memoizeByObject(({ name, record }: RecordedApp) => validSiteHosts(name, record));
+/** A slave already has its apps' certificates on disk. */
+const remoteSitesOf = createNodeQuery(({ name, record }, node) => {
+  const { master, slave } = record;
+  return master === node || slave === node
+    ? []
+    : validSiteHosts(name, record).map((host) => ({ master, host }));
+});

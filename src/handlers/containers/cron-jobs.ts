@@ -7,8 +7,8 @@ import { CRON_PREFIX } from '../../app/keys.ts';
 import { type AppRecord, deployDirectory, parseDeployDate } from '../../app/record.ts';
 import { isAppStopped, isServiceStopped } from '../../app/stopped.ts';
 import { updateScheduleOf } from '../../app/update-schedule.ts';
+import { createAppFilter } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -211,14 +211,16 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
     }
   }
 
+  const appsWithJobs = createAppFilter(
+    ({ record }) => record.master === node && (record.cron?.length || updateScheduleOf(record)),
+  );
+
   return {
     failure: 'Cannot run a scheduled job',
     // With a limit, the slow cron jobs of one app would delay those of all other apps.
     concurrency: Number.POSITIVE_INFINITY,
     jobs: async (view) => {
-      const own = recordedAppsIn(view).filter(
-        ({ record }) => record.master === node && (record.cron?.length || updateScheduleOf(record)),
-      );
+      const own = appsWithJobs(view);
       const found = own.map(async ({ name }) => [name, runsByApp.get(name) ?? (await load(name))] as const);
       runsByApp = new Map(await Promise.all(found));
       releasesWithVariables = new Map(

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
+import { createAppFilter } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable, withFixedNodes } from '../../cluster/memory.ts';
 import { nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
-import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { FenceAction } from '../../engine/actions/coordinator.ts';
 import { readJournal } from '../../engine/journal.ts';
@@ -113,7 +113,7 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
 
   function checkMasters(): void {
     if (!memory.isConsulReachable() || memory.consulHasLeader() === false) consulDownAt = deps.time.now();
-    const apps = recordedAppsIn(memory.view()).filter(({ record }) => automaticFailoverOf(record));
+    const apps = automaticAppsIn(memory.view());
     if (apps.length === 0) return;
     const current = withFixedNodes(memory);
     for (const master of new Set(apps.map(({ record }) => record.master))) {
@@ -213,3 +213,5 @@ async function isLeaseUnchanged(
   if (lease && leaseReleases(lease, name)) return true;
   return lease?.incarnation === incarnation && lease.counter === counter;
 }
+
+const automaticAppsIn = createAppFilter(({ record }) => automaticFailoverOf(record));

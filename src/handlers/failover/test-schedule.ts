@@ -1,7 +1,7 @@
 import type { NamedRecord } from '../../app/record.ts';
 import { isAppStopped } from '../../app/stopped.ts';
+import { createAppFilter } from '../../cluster/app-queries.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
-import { recordedAppsIn } from '../../cluster/view.ts';
 import { formatDuration, HOUR_MS, MINUTE_MS } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createCopyScheduler } from '../containers/index.ts';
@@ -34,15 +34,15 @@ export function failoverTestJobs(deps: {
     delayAfterFailureMs: DELAY_AFTER_FAILURE_MS,
     retriesErrors: true,
   });
+  const ownApps = createAppFilter(({ record }) => record.master === deps.node && record.slave);
   return {
     failure: 'The scheduled failover test failed',
     concurrency: 1,
     jobs: (view) =>
-      recordedAppsIn(view).flatMap((existing) => {
+      ownApps(view).flatMap((existing) => {
         const { name: app, record } = existing;
         const { schedule, last } = failoverTestOf(deps.states(), existing);
-        if (!schedule || record.master !== deps.node || !record.slave || !isDueOnSchedule(existing))
-          return [];
+        if (!schedule || !isDueOnSchedule(existing)) return [];
         const times = { every: schedule.every, lastAt: last?.when ?? 0, hasFailed: Boolean(last?.error) };
         return jobOf(app, `${app}@${record.created_at ?? 0}`, times);
       }),

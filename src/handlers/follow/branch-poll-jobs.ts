@@ -6,8 +6,8 @@ import { formatHours, isWithinHours } from '../../app/hours.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
+import { appsOfMaster } from '../../cluster/app-queries.ts';
 import { loadRecord } from '../../cluster/records.ts';
-import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
@@ -247,9 +247,10 @@ export function branchPollJobs(deps: {
     jobs: (view) => {
       const all = follows.get();
       for (const app of pollStates.keys()) if (!all.has(app)) pollStates.delete(app);
-      return recordedAppsIn(view).flatMap(({ name: app, record }): ScheduledJob[] => {
+      const followed = appsOfMaster(node, view).filter(({ name }) => all.has(name));
+      return followed.flatMap(({ name: app, record }): ScheduledJob[] => {
         const requestedAt = all.get(app)?.asked;
-        if (record.master !== node || requestedAt === undefined) return [];
+        if (requestedAt === undefined) return [];
         const run: ScheduledJob['run'] = async (signal) => {
           const startedAt = Date.now();
           await statuses.resend(statusTarget(app, record), signal);

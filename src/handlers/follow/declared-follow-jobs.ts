@@ -1,4 +1,4 @@
-import { recordedAppsIn } from '../../cluster/view.ts';
+import { appsOfMaster } from '../../cluster/app-queries.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { JobKind, ScheduledJob } from '../job.ts';
 import { followAsDeclared } from './follow.ts';
@@ -19,18 +19,20 @@ export function declaredFollowJobs(deps: {
     failure: 'Cannot apply the `follow` setting of the compose file',
     concurrency: 3,
     jobs: (view) =>
-      recordedAppsIn(view).flatMap(({ name: app, record: stored }): ScheduledJob[] => {
-        // An upload has no branch to follow, whatever its compose file declares.
-        const record = stored.settings?.source?.kind === 'upload' ? { ...stored, follow: null } : stored;
-        const { master, deploy_id: id = '' } = record;
-        const isRelevant = record.follow || follows.get().get(app)?.declared;
-        if (master !== node || !isRelevant || applied.get(app) === id) return [];
-        const run: ScheduledJob['run'] = async (signal) => {
-          await followAsDeclared(kv, { name: app, record }, signal);
-          applied.set(app, id);
-          return 'done';
-        };
-        return [{ key: app, subject: { app }, waitsForLock: false, due: 0, retry: RETRY_MS, run }];
-      }),
+      appsOfMaster(node, view)
+        .filter(({ name, record }) => record.follow || follows.get().has(name))
+        .flatMap(({ name: app, record: stored }): ScheduledJob[] => {
+          // An upload has no branch to follow, whatever its compose file declares.
+          const record = stored.settings?.source?.kind === 'upload' ? { ...stored, follow: null } : stored;
+          const { deploy_id: id = '' } = record;
+          const isRelevant = record.follow || follows.get().get(app)?.declared;
+          if (!isRelevant || applied.get(app) === id) return [];
+          const run: ScheduledJob['run'] = async (signal) => {
+            await followAsDeclared(kv, { name: app, record }, signal);
+            applied.set(app, id);
+            return 'done';
+          };
+          return [{ key: app, subject: { app }, waitsForLock: false, due: 0, retry: RETRY_MS, run }];
+        }),
   };
 }

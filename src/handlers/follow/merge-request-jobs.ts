@@ -6,6 +6,7 @@ import {
   parsePreviewLifetimeChange,
 } from '../../app/merge-requests.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
+import { appsOfMaster } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecord, loadRecords } from '../../cluster/records.ts';
 import { type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
@@ -154,9 +155,10 @@ export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
     changes: follows.changes,
     jobs: (view) => {
       const all = recordedAppsIn(view);
-      return all.flatMap(({ name: app, record }): ScheduledJob[] => {
+      const followed = appsOfMaster(node, view).filter(({ name }) => follows.get().has(name));
+      return followed.flatMap(({ name: app, record }): ScheduledJob[] => {
         const follow = follows.get().get(app);
-        if (record.master !== node || !follow?.trials) return [];
+        if (!follow?.trials) return [];
         return follow.requests.flatMap((request): ScheduledJob[] => {
           const { number, changed: version } = request;
           const key = keyOf(app, number);

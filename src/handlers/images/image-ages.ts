@@ -1,9 +1,11 @@
 // The age of an image is the time since covey first saw its digest under the tag. The reasons are in
 // docs/design/apps.md, "Minimum age of images".
+
 import { z } from 'zod';
 import { IMAGE_AGE_PREFIX } from '../../app/keys.ts';
 import { updateScheduleOf } from '../../app/update-schedule.ts';
-import { type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
+import { createAppFilter } from '../../cluster/app-queries.ts';
+import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
@@ -102,22 +104,23 @@ export function withImageAges(
 /** Checks the images of this node's apps that have a minimum age, so that they age between two updates. */
 export function imageAgeJobs(node: string, check: CheckLocalImages): JobKind {
   const checkedAt = new Map<string, number>();
+  const appsWithMinAge = createAppFilter(
+    ({ record }) => record.master === node && updateScheduleOf(record)?.minAgeMs,
+  );
   return {
     failure: 'Cannot check the age of newer images',
     concurrency: 1,
     jobs: (view) =>
-      recordedAppsIn(view)
-        .filter(({ record }) => record.master === node && updateScheduleOf(record)?.minAgeMs)
-        .map(({ name: app }) => ({
-          key: app,
-          subject: { app },
-          due: (checkedAt.get(app) ?? 0) + CHECK_INTERVAL_MS,
-          retry: { first: MINUTE_MS, longest: CHECK_INTERVAL_MS },
-          run: async (signal) => {
-            await check({ app, now: false, withinMs: REGISTRY_TIMEOUT_MS }, signal);
-            checkedAt.set(app, Date.now());
-            return 'done';
-          },
-        })),
+      appsWithMinAge(view).map(({ name: app }) => ({
+        key: app,
+        subject: { app },
+        due: (checkedAt.get(app) ?? 0) + CHECK_INTERVAL_MS,
+        retry: { first: MINUTE_MS, longest: CHECK_INTERVAL_MS },
+        run: async (signal) => {
+          await check({ app, now: false, withinMs: REGISTRY_TIMEOUT_MS }, signal);
+          checkedAt.set(app, Date.now());
+          return 'done';
+        },
+      })),
   };
 }

@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { projectOf } from '../../app/identity.ts';
-import type { AppRecord } from '../../app/record.ts';
+import { appNamesByProject, createAppQuery } from '../../cluster/app-queries.ts';
 import type { ServedRoutes } from '../../cluster/served.ts';
-import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 import { type Check, type CheckResult, runChecks } from '../../lib/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { haveSameItems } from '../../lib/incremental.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { poll } from '../../lib/retry.ts';
@@ -74,7 +75,7 @@ export function createNodeObserver(deps: {
   let lastContainers: readonly Container[] | undefined;
   let outsideStore: ReadonlySet<string> = new Set();
   let view: ClusterView | undefined;
-  let quorumServices = quorumServicesIn(undefined);
+  let quorumServices = new Map(quorumServicesIn(undefined));
   /** The content of the store at the last scan. */
   let lastScan:
     | Pick<
@@ -85,11 +86,11 @@ export function createNodeObserver(deps: {
 
   function publishContainers(): void {
     if (!lastContainers) return;
-    const apps = new Map((view?.apps ?? []).map(({ name }) => [projectOf(name), name]));
+    const apps = appNamesByProject(view);
     const facts = new Map<string, Fact<'container'>>();
     for (const container of lastContainers) {
       const { project, service, name, state, health, restarts, oneOff, complaint } = container;
-      const app = apps.get(project);
+      const app = apps.get(project)?.at(-1);
       if (app === undefined) continue;
       const healthOrNone = health === 'none' ? '' : health;
       const down = isDown(container);
@@ -224,11 +225,10 @@ export function createNodeObserver(deps: {
     },
     records: (newest) => {
       // A deploy changes the routes many times, and unchanged records keep their identity.
-      const hasSameRecords =
-        view?.apps.length === newest?.apps.length && newest?.apps.every((app, at) => app === view?.apps[at]);
+      const hasSameRecords = view && newest && haveSameItems(view.apps, newest.apps);
       view = newest;
       if (!hasSameRecords) {
-        quorumServices = quorumServicesIn(newest);
+        quorumServices = new Map(quorumServicesIn(newest));
         if (reportedApps.some((app) => !newest?.apps.includes(app))) checksDue.set();
         publishContainers();
         publishVolumes();
@@ -279,16 +279,9 @@ function mountedOutside(root: string, containers: readonly Container[]): Set<str
 }
 
 /** Returns the quorum services of each Compose project. */
-function quorumServicesIn(
-  view: ClusterView | undefined,
-): Map<string, NonNullable<AppRecord['balanced']>['services']> {
-  const all = view ? recordedAppsIn(view) : [];
-  return new Map(
-    all.flatMap(({ name, record: { balanced } }) =>
-      balanced?.quorum ? [[projectOf(name), balanced.quorum]] : [],
-    ),
-  );
-}
+const quorumServicesIn = createAppQuery(({ name, record: { balanced } }) =>
+  balanced?.quorum ? [[projectOf(name), balanced.quorum] as const] : [],
+);
 
 /** Returns true if the container has exited and should be running. A finished task is not down. */
 function isDown({ state, exitCode, alwaysRestarted }: Container): boolean {

@@ -13,6 +13,7 @@ import type { HostProbe } from '../../engine/actions/host-ready.ts';
 import { type Check, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { ifExists, writeIfChanged } from '../../lib/files.ts';
+import { incrementalFlatMap } from '../../lib/incremental.ts';
 import { SECRET_NAME } from '../../lib/input-rules.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
@@ -239,14 +240,16 @@ export function createSecretFiles(deps: {
       }),
   };
 
+  const localProjectsOf = incrementalFlatMap((app: ClusterView['apps'][number]) => {
+    const isLocal =
+      !('record' in app) || app.record.master === node || balancedServicesOn(node, app.record).length > 0;
+    return isLocal ? [projectOf(app.name)] : [];
+  });
+
   async function sweep(): Promise<void> {
     const current = view();
     if (current === undefined) return;
-    const localProjects = current.apps.flatMap((app) => {
-      const isLocal =
-        !('record' in app) || app.record.master === node || balancedServicesOn(node, app.record).length > 0;
-      return isLocal ? [projectOf(app.name)] : [];
-    });
+    const localProjects = localProjectsOf(current.apps);
     const cacheFiles = (await ifExists(readdir(cacheDir))) ?? [];
     const decryptedProjects = (await ifExists(readdir(directory))) ?? [];
     const cachedProjects = cacheFiles.map((name) => basename(name, '.json'));

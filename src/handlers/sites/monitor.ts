@@ -1,9 +1,10 @@
 import { appNodesOf } from '../../app/definition/balanced.ts';
 import { lockKey } from '../../app/keys.ts';
+import { createNodeFilter } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
-import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Locks } from '../../consul/lock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -119,7 +120,7 @@ export function createSiteMonitor(deps: SiteMonitorDeps): SiteMonitor {
     const view = ifAvailable(() => memory.view());
     if (view === undefined) return;
     round += 1;
-    const apps = recordedAppsIn(view).filter((app) => appNodesOf(app.record).includes(node));
+    const apps = appsRunningOn(node, view);
     const names = new Set(apps.map(({ name }) => name));
     for (const name of monitored.keys()) if (!names.has(name)) monitored.delete(name);
     const due = apps.filter(({ name }) => (monitored.get(name)?.nextRound ?? 0) <= round);
@@ -138,6 +139,8 @@ export function createSiteMonitor(deps: SiteMonitorDeps): SiteMonitor {
 
   return { runRound, reset, sites };
 }
+
+const appsRunningOn = createNodeFilter(({ record }, node) => appNodesOf(record).includes(node));
 
 function withResult({ url, failures, passes, cause }: UrlState, result: SiteProbeResult): UrlState {
   if (result.state !== 'failed')

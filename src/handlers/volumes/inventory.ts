@@ -2,12 +2,16 @@ import { replicationIntervalMs, retentionOn, snapshottedVolumes } from '../../ap
 import { projectOf } from '../../app/identity.ts';
 import { isEarlierData } from '../../app/lifetime.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { createAppFilter } from '../../cluster/app-queries.ts';
 import type { ClusterView } from '../../cluster/view.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Fact } from '../../observed/facts.ts';
 import type { ReplicationState, ReplicationStates } from '../../volumes/replicas.ts';
 import { DIVERGED_LABEL, isOnlyCopy, newestSnapshotOf } from '../../volumes/snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../volumes/store.ts';
 import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
+
+const appsWithVolumesIn = createAppFilter(({ record }) => snapshottedVolumes(record).length > 0);
 
 /**
  * Returns the facts that a node publishes about its BTRFS volumes. An app's volume is included if
@@ -57,9 +61,8 @@ export function volumeInventory(input: {
     };
   };
   const saved = volumesWithSavedData(input.snapshots);
-  const appVolumes = (view?.apps ?? []).flatMap((app) => {
-    if (!('record' in app)) return [];
-    const { name, record } = app;
+  const apps = view && saved.length > 0 ? recordedAppsIn(view) : appsWithVolumesIn(view);
+  const appVolumes = apps.flatMap(({ name, record }) => {
     const withSavedData = saved.filter((volume) => volume.startsWith(`${projectOf(name)}_`));
     return [...new Set([...snapshottedVolumes(record), ...withSavedData])].flatMap(
       (volume): Fact<'volume'>[] => {

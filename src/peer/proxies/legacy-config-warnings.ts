@@ -1,5 +1,6 @@
 import type { AppRecord } from '../../app/record.ts';
-import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import { appsOfMaster } from '../../cluster/app-queries.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { yieldToEventLoop } from '../../lib/sleep.ts';
 import { caddyfileViolations } from '../../render/caddyfile/problems.ts';
@@ -18,8 +19,8 @@ export function createLegacyConfigWarner(
   const seen = new WeakSet<AppRecord>();
   return async (view) => {
     const nodes = view?.members.map(({ address }) => address);
-    for (const { name: app, record } of recordedAppsIn(view ?? { apps: [] })) {
-      if (record.master !== node || seen.has(record)) continue;
+    for (const { name: app, record } of appsOfMaster(node, view)) {
+      if (seen.has(record)) continue;
       seen.add(record);
       await yieldToEventLoop();
       if (signal.aborted) return;

@@ -1,6 +1,7 @@
 import { siteHosts } from '../../app/shared-hosts.ts';
-import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
-import { isUnderWildcard, isWildcardHost, wildcardFor } from '../../render/wildcards.ts';
+import { appsWithWildcardIn, createAppFilter } from '../../cluster/app-queries.ts';
+import type { ClusterView, RecordedApp } from '../../cluster/view.ts';
+import { isUnderWildcard, wildcardFor } from '../../render/wildcards.ts';
 
 /** A host of a preview that may use the wildcard certificate of another app. */
 export interface PreviewWildcard {
@@ -11,13 +12,12 @@ export interface PreviewWildcard {
   source: string;
 }
 
+const previewsIn = createAppFilter(({ record }) => record.trial);
+
 /** Returns the hosts of previews that are under a wildcard of an app with the same owner. */
 export function previewWildcardsOf(view: Pick<ClusterView, 'apps'>): PreviewWildcard[] {
-  const apps = recordedAppsIn(view);
-  const previews = apps.filter(({ record }) => record.trial);
-  if (previews.length === 0) return [];
-  const withWildcards = apps.filter(({ record }) => record.domains.some(isWildcardHost));
-  return previews.flatMap((preview) =>
+  const withWildcards = appsWithWildcardIn(view);
+  return previewsIn(view).flatMap((preview) =>
     siteHosts(preview).flatMap((host) => {
       const source = withWildcards.find(
         (app) =>

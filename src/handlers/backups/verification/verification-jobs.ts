@@ -1,4 +1,4 @@
-import { recordedAppsIn } from '../../../cluster/view.ts';
+import { appsOfMaster } from '../../../cluster/app-queries.ts';
 import { createCopyScheduler } from '../../containers/index.ts';
 import type { JobKind } from '../../job.ts';
 import { appJobKey, type BackupState } from '../backup-state.ts';
@@ -34,8 +34,8 @@ export function verificationJobs(deps: {
     jobs: (view) => {
       const { prove: every = 0, last, proofs: verifications } = backupState() ?? {};
       if (every === 0) return [];
-      return recordedAppsIn(view)
-        .filter(({ name, record }) => record.master === node && last?.get(name)?.good)
+      return appsOfMaster(node, view)
+        .filter(({ name }) => last?.get(name)?.good)
         .map(({ name: app, record }) => {
           const { good, failed } = verifications?.get(app) ?? {};
           const lastAt = Math.max(good?.when ?? 0, failed?.when ?? 0);

@@ -1,6 +1,6 @@
-import { recordedAppsIn, type ViewedApp } from '../../../cluster/view.ts';
+import { appsWithWildcardIn } from '../../../cluster/app-queries.ts';
+import type { ViewedApp } from '../../../cluster/view.ts';
 import { acceptsWildcardCertificate } from '../../../render/caddyfile/on-demand.ts';
-import { isWildcardHost } from '../../../render/wildcards.ts';
 import { tlsHostsOf } from '../tls-hosts.ts';
 import { type ChallengeZone, challengeZoneOf } from './zones.ts';
 
@@ -23,13 +23,11 @@ export function wildcardSitesOf(
   zones: readonly ChallengeZone[],
   internalCa: boolean,
 ): WildcardSite[] {
-  return recordedAppsIn(view)
-    .filter(({ record }) => record.domains.some(isWildcardHost))
-    .flatMap(({ name: app, record }) =>
-      tlsHostsOf(record).flatMap(({ host, directives }) => {
-        const zone = ORDERABLE_WILDCARD.test(host) ? challengeZoneOf(host, zones) : undefined;
-        if (zone === undefined || !acceptsWildcardCertificate(directives, internalCa)) return [];
-        return [{ app, master: record.master, owner: record.owner || undefined, host, zone }];
-      }),
-    );
+  return appsWithWildcardIn(view).flatMap(({ name: app, record }) =>
+    tlsHostsOf(record).flatMap(({ host, directives }) => {
+      const zone = ORDERABLE_WILDCARD.test(host) ? challengeZoneOf(host, zones) : undefined;
+      if (zone === undefined || !acceptsWildcardCertificate(directives, internalCa)) return [];
+      return [{ app, master: record.master, owner: record.owner || undefined, host, zone }];
+    }),
+  );
 }

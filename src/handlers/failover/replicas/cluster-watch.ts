@@ -1,6 +1,6 @@
 import { isTooSmallForFailover } from '../../../app/protection-goal.ts';
+import { createAppQuery } from '../../../cluster/app-queries.ts';
 import { ifAvailable, type Memory } from '../../../cluster/memory.ts';
-import { recordedAppsIn } from '../../../cluster/view.ts';
 import { createWatched } from '../../../lib/watched.ts';
 import { createPresenceTracker, type NodePresence } from './presence.ts';
 
@@ -21,13 +21,14 @@ export function createClusterWatch(memory: Memory, goneAfterMs: number): Cluster
   const revision = createWatched(0);
   let isTooSmall: boolean | undefined;
   let lastSummary = '';
+  const slavesIn = createAppQuery(({ record: { slave } }) => (slave === null ? [] : [slave]));
 
   function observe(now: number): void {
     if (!memory.isConsulReachable() || !memory.consulHasLeader()) return;
     const members = memory.members();
     const reachable = memory.nodes().flatMap(({ name, reachable }) => (reachable ? [name] : []));
     // A slave that is no longer a member is down too.
-    const slaves = recordedAppsIn(memory.view()).flatMap(({ record }) => record.slave ?? []);
+    const slaves = slavesIn(memory.view());
     const nodes = new Map(slaves.map((name) => [name, false]));
     for (const { name, state } of members) nodes.set(name, state === 'alive' && reachable.includes(name));
     presence.observe(nodes, now);

@@ -1,4 +1,5 @@
-import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import { createNodeFilter } from '../../../cluster/app-queries.ts';
+import type { ClusterView, RecordedApp } from '../../../cluster/view.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { nodesThatStartedApp, readJournal } from '../../../engine/journal.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -9,11 +10,12 @@ import { CoveyError } from '../../../lib/errors.ts';
  */
 export function maintainedAppsOf(node: string, view: ClusterView): RecordedApp[] {
   const disputed = new Set(view.disputes?.map(({ app }) => app));
-  return recordedAppsIn(view).filter(
-    ({ name, record }) =>
-      record.master === node && record.protection_goal && !record.importing && !disputed.has(name),
-  );
+  return appsWithGoalOf(node, view).filter(({ name }) => !disputed.has(name));
 }
+
+const appsWithGoalOf = createNodeFilter(
+  ({ record }, node) => record.master === node && record.protection_goal && !record.importing,
+);
 
 /**
  * A new operation abandons the undo of an earlier one on unreachable nodes. If that one has started

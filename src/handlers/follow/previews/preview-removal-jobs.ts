@@ -4,8 +4,9 @@ import { isPreviewObsolete } from '../../../app/merge-requests.ts';
 import { previewCodeOf } from '../../../app/preview.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { gitSourceOf } from '../../../app/settings/settings.ts';
+import { createAppFilter } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
-import { recordedAppsIn } from '../../../cluster/view.ts';
+import { recordOf } from '../../../cluster/view.ts';
 import type { Git } from '../../../git/git.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
@@ -73,16 +74,16 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
       until: preview?.until ?? 0,
     });
 
+  const ownPreviews = createAppFilter(({ record }) => record.trial && record.master === node);
+
   return {
     failure: 'Cannot remove the preview',
     concurrency: 1,
     changes: follows.changes,
     jobs: (view) => {
-      const recorded = recordedAppsIn(view);
-      const all = new Map(recorded.map(({ name, record }) => [name, record]));
-      return recorded.flatMap(({ name: app, record }): ScheduledJob[] => {
-        const { trial: preview, master } = record;
-        if (!preview || master !== node) return [];
+      return ownPreviews(view).flatMap(({ name: app, record }): ScheduledJob[] => {
+        const { trial: preview } = record;
+        if (!preview) return [];
         const until = preview.until || Number.POSITIVE_INFINITY;
         const branchCheckAt = nextBranchChecks.get(app) ?? Date.now() + Math.random() * times.every;
         nextBranchChecks.set(app, branchCheckAt);
@@ -91,7 +92,7 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
           const isOver = isMerged || Date.now() >= until;
           for (const volume of isOver && !isMerged ? record.volumes : [])
             if (findClockProblem(volume, await store.snapshots(volume)) !== null) return 'later';
-          if (isOver || (await isBranchDeleted(record, all.get(preview.of), signal))) {
+          if (isOver || (await isBranchDeleted(record, recordOf(view, preview.of), signal))) {
             logger.info(
               { app },
               isOver

@@ -1,7 +1,8 @@
 import { balancedServicesOn } from '../../../app/definition/balanced.ts';
 import { projectOf } from '../../../app/identity.ts';
+import { appsOfMaster } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
-import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import type { ClusterView, RecordedApp } from '../../../cluster/view.ts';
 import type { Container } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
@@ -82,7 +83,7 @@ export function createAppSizeMeter(
   }
 
   return async (signal) => {
-    const apps = recordedAppsIn(view() ?? { apps: [] }).filter(({ record }) => record.master === node);
+    const apps = appsOfMaster(node, view());
     const names = new Set(apps.map(({ name }) => name));
     for (const results of [memory, data])
       for (const name of results.keys()) if (!names.has(name)) results.delete(name);

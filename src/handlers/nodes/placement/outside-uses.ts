@@ -3,8 +3,9 @@ import { composeSchema } from '../../../app/definition/compose.ts';
 import { type OutsideResource, outsideResourcesOf } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
+import { createAppQuery } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
-import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
+import type { ClusterView, RecordedApp } from '../../../cluster/view.ts';
 import { readPinnedModel } from '../../../docker/compose/release-files.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { isScoped } from '../../../docker/scoped-names.ts';
@@ -27,8 +28,12 @@ export function createOutsideUsePublisher(deps: OutsideUseDeps): (signal: AbortS
   const { node, deployRoot, driver: ownDriver, view, engine, publish, logger } = deps;
   /** By release directory. */
   const cache = new Map<string, OutsideResource[]>();
-  const ownApps = () => recordedAppsIn(view() ?? { apps: [] }).filter(({ record }) => record.master === node);
   const directoryOf = ({ name, record }: RecordedApp) => deployDirectory(deployRoot, name, record);
+  const ownReleases = createAppQuery((app) =>
+    app.record.master === node ? [{ app, directory: directoryOf(app) }] : [],
+  );
+  /** The releases of the last call that could read all of them. */
+  let complete: ReturnType<typeof ownReleases> | undefined;
 
   /** An overlay or macvlan network, or a volume on a file server, also connects different nodes. */
   async function isLocal({ kind, name }: OutsideResource, signal: AbortSignal): Promise<boolean> {
@@ -54,16 +59,19 @@ export function createOutsideUsePublisher(deps: OutsideUseDeps): (signal: AbortS
   }
 
   return async (signal) => {
-    for (const app of ownApps().filter((each) => !cache.has(directoryOf(each)))) {
+    if (ownReleases(view()) === complete) return;
+    for (const { app, directory } of ownReleases(view()).filter((each) => !cache.has(each.directory))) {
       try {
-        cache.set(directoryOf(app), await usesOf(app, signal));
+        cache.set(directory, await usesOf(app, signal));
       } catch (thrown) {
         if (signal.aborted) return;
         const { message } = asCoveyError(thrown);
         logger.warn({ app: app.name }, `Cannot read the app's external resources, will retry: ${message}`);
       }
     }
-    const current = new Map(ownApps().map((app) => [directoryOf(app), app.name]));
+    const releases = ownReleases(view());
+    complete = releases.every(({ directory }) => cache.has(directory)) ? releases : undefined;
+    const current = new Map(releases.map(({ app, directory }) => [directory, app.name]));
     for (const directory of cache.keys()) if (!current.has(directory)) cache.delete(directory);
     const facts = [...current].map(([directory, app]) => ({ app, resources: cache.get(directory) ?? [] }));
     publish(

@@ -1,3 +1,4 @@
+import { createAppFilter } from '../../../cluster/app-queries.ts';
 import type { NodeGossip } from '../../../cluster/node-gossip.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../../cluster/view.ts';
 import { type Check, combineAppFindings, errorFinding } from '../../../lib/check.ts';
@@ -60,8 +61,10 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
   const lastRuns = new Map<string, LastRun>();
   const failures = new Map<string, { count: number; message: string }>();
   let reported = new Map<string, ReportedHistory>();
-  let listedFor: ClusterView | undefined;
-  let apps: RecordedApp[] = [];
+  let apps: readonly RecordedApp[] | undefined;
+  const localApps = createAppFilter(
+    ({ record }) => !insecure && !record.importing && [record.master, record.slave].includes(node),
+  );
 
   const reportOf = (app: string): ReportedHistory => reported.get(app) ?? { nodes: [], summary: '' };
 
@@ -107,14 +110,11 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
     }
   }
 
-  async function listApps(view: ClusterView): Promise<void> {
-    apps = recordedAppsIn(view).filter(
-      ({ record }) => !insecure && !record.importing && [record.master, record.slave].includes(node),
-    );
-    const names = apps.map(({ name }) => name);
+  async function forgetOtherApps(local: readonly RecordedApp[]): Promise<void> {
+    const names = new Set(local.map(({ name }) => name));
     for (const byApp of [lastRuns, failures])
-      for (const name of byApp.keys()) if (!names.includes(name)) byApp.delete(name);
-    await past.retain(names);
+      for (const name of byApp.keys()) if (!names.has(name)) byApp.delete(name);
+    await past.retain([...names]);
   }
 
   return {
@@ -122,15 +122,18 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
     concurrency: 2,
     async *changes(signal) {
       function findChange(): true | undefined {
-        const before = apps.map(({ name }) => reportOf(name).summary);
+        const before = reported;
         reported = reportedHistories(gossip);
-        return apps.some(({ name }, at) => reportOf(name).summary !== before[at]) || undefined;
+        return (
+          apps?.some(({ name }) => reported.get(name)?.summary !== before.get(name)?.summary) || undefined
+        );
       }
       while (await pollFor(findChange, { intervalMs: GOSSIP_POLL_INTERVAL_MS }, signal)) yield;
     },
     jobs: async (view) => {
-      if (view !== listedFor) await listApps(view);
-      listedFor = view;
+      const local = localApps(view);
+      if (local !== apps) await forgetOtherApps(local);
+      apps = local;
       return apps
         .filter(({ name, record }) => record.volumes.length > 0 || reported.has(name))
         .map((app) => ({

@@ -1,6 +1,6 @@
 import { replicationIntervalMs, snapshotIntervalMs } from '../../../app/definition/schedules.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
+import { type ClusterView, recordOf } from '../../../cluster/view.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import type { PurgeRequest, Purger } from '../../../volumes/purge.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
@@ -33,10 +33,9 @@ export function interimPurgeJobs(
   let listedFor: ClusterView | undefined;
 
   function listPurges(view: ClusterView): typeof purges {
-    const records = new Map(recordedAppsIn(view).map(({ name, record }) => [name, record]));
     const listed: typeof purges = new Map();
     for (const each of volumesToPurge(deps.node, view)) {
-      const record = records.get(each.app);
+      const record = recordOf(view, each.app);
       const every = record && purgeIntervalMs(record, each.volume);
       if (every === undefined) continue;
       const key = JSON.stringify([each.app, each.volume]);

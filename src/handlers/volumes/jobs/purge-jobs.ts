@@ -1,9 +1,10 @@
 import { retentionOn, snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { APP_PREFIX, JOURNAL_PREFIX } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
+import { createNodeQuery } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { loadRollbackSnapshots } from '../../../cluster/releases.ts';
-import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../../cluster/view.ts';
+import { type ClusterView, replicatedVolumesIn } from '../../../cluster/view.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import { parseRetention } from '../../../lib/durations.ts';
 import type { Logger } from '../../../lib/logger.ts';
@@ -118,13 +119,11 @@ export function purgeJobs({
   };
 }
 
-export function volumesToPurge(node: string, view: ClusterView): VolumeToPurge[] {
-  return recordedAppsIn(view).flatMap(({ name, index, record }) =>
-    snapshottedVolumes(record)
-      .filter((volume) => retentionOn(node, record, volume) !== null)
-      .map((volume) => ({ app: name, index, volume })),
-  );
-}
+export const volumesToPurge = createNodeQuery(({ name, index, record }, node): VolumeToPurge[] =>
+  snapshottedVolumes(record)
+    .filter((volume) => retentionOn(node, record, volume) !== null)
+    .map((volume) => ({ app: name, index, volume })),
+);
 
 /**
  * Returns the purge request according to the leader's current record. Returns null if the app has a

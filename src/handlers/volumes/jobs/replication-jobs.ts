@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { appModelOf } from '../../../app/model.ts';
 import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import { createAppFilter } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
-import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../../cluster/view.ts';
+import { type ClusterView, replicatedVolumesIn } from '../../../cluster/view.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
@@ -189,15 +190,15 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
  * single volumes can continue if Consul fails later.
  */
 export function replicationPermissionJobs({ node, gate }: { node: string; gate: ReplicationGate }): JobKind {
+  const gatedApps = createAppFilter(
+    ({ record }) =>
+      record.master === node && !appModelOf(record).usesSnapshotSets && automaticFailoverOf(record),
+  );
   return {
     failure: 'Cannot check whether the app may be replicated without Consul',
     concurrency: 1,
     jobs: (view) =>
-      recordedAppsIn(view)
-        .filter(
-          ({ record }) =>
-            record.master === node && !appModelOf(record).usesSnapshotSets && automaticFailoverOf(record),
-        )
+      gatedApps(view)
         .filter(({ name }) => !gate.isSettled(name))
         .map(({ name: app }) => ({
           key: app,

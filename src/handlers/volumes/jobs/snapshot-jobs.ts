@@ -1,6 +1,6 @@
 import { snapshotIntervalMs, volumesWrittenOn } from '../../../app/definition/schedules.ts';
+import { createNodeQuery } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
-import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import { isReplicationSnapshot } from '../../../volumes/sets.ts';
 import { newestSnapshotOf } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
@@ -101,16 +101,14 @@ export function snapshotJobs({ node, store, snapshot, sets, logger }: SnapshotJo
   };
 }
 
-export function volumesToSnapshot(node: string, view: ClusterView): VolumeToSnapshot[] {
-  return recordedAppsIn(view).flatMap(({ name, index, record }) => {
-    if (record.importing) return [];
-    const scheduled = volumesWrittenOn(node, record)
-      .map((volume) => ({ app: name, index, volume, every: snapshotIntervalMs(record, volume) }))
-      .filter(({ every }) => every > 0);
-    const set = periodicSetVolumesOf(record);
-    const inSet = scheduled.filter(({ volume }) => set.includes(volume));
-    const [mostFrequent] = inSet.toSorted((a, b) => a.every - b.every);
-    if (mostFrequent === undefined) return scheduled;
-    return [{ ...mostFrequent, set }, ...scheduled.filter((each) => !inSet.includes(each))];
-  });
-}
+export const volumesToSnapshot = createNodeQuery(({ name, index, record }, node): VolumeToSnapshot[] => {
+  if (record.importing) return [];
+  const scheduled = volumesWrittenOn(node, record)
+    .map((volume) => ({ app: name, index, volume, every: snapshotIntervalMs(record, volume) }))
+    .filter(({ every }) => every > 0);
+  const set = periodicSetVolumesOf(record);
+  const inSet = scheduled.filter(({ volume }) => set.includes(volume));
+  const [mostFrequent] = inSet.toSorted((a, b) => a.every - b.every);
+  if (mostFrequent === undefined) return scheduled;
+  return [{ ...mostFrequent, set }, ...scheduled.filter((each) => !inSet.includes(each))];
+});

@@ -1,7 +1,8 @@
 import { replicationIntervalMs, retentionOn, snapshotIntervalMs } from '../../../app/definition/schedules.ts';
 import { appModelOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
+import { createNodeQuery } from '../../../cluster/app-queries.ts';
+import { appIn, type ClusterView } from '../../../cluster/view.ts';
 import type { SetRetention } from '../../../volumes/retention.ts';
 
 /** Returns the volumes that are snapshotted together. */
@@ -20,7 +21,7 @@ export const periodicSetVolumesOf = (record: AppRecord): string[] =>
 
 /** Returns the record of an app whose volumes are snapshotted together, or undefined. */
 export function setRecordIn(view: ClusterView | undefined, app: string): AppRecord | undefined {
-  const found = view?.apps.find(({ name }) => name === app);
+  const found = appIn(view, app);
   return found && 'record' in found && appModelOf(found.record).usesSnapshotSets ? found.record : undefined;
 }
 
@@ -43,20 +44,18 @@ export interface ReplicationGroup {
   isSet: boolean;
 }
 
-export function groupsToReplicate(node: string, view: ClusterView): ReplicationGroup[] {
-  return recordedAppsIn(view).flatMap(({ name: app, index, record }) => {
-    const to = record.slave;
-    const isSet = appModelOf(record).usesSnapshotSets;
-    const replicated = record.volumes.filter((volume) => replicationIntervalMs(record, volume) > 0);
-    if (record.master !== node || to === null || to === node || replicated.length === 0) return [];
-    // A failover must not find a replica with only a part of the imported data.
-    if (isSet && record.importing) return [];
-    return (isSet ? [replicated] : replicated.map((volume) => [volume])).map((volumes) => {
-      const every = Math.min(...volumes.map((volume) => replicationIntervalMs(record, volume)));
-      return { app, index, volumes, to, every, isSet };
-    });
+export const groupsToReplicate = createNodeQuery(({ name: app, index, record }, node): ReplicationGroup[] => {
+  const to = record.slave;
+  const isSet = appModelOf(record).usesSnapshotSets;
+  const replicated = record.volumes.filter((volume) => replicationIntervalMs(record, volume) > 0);
+  if (record.master !== node || to === null || to === node || replicated.length === 0) return [];
+  // A failover must not find a replica with only a part of the imported data.
+  if (isSet && record.importing) return [];
+  return (isSet ? [replicated] : replicated.map((volume) => [volume])).map((volumes) => {
+    const every = Math.min(...volumes.map((volume) => replicationIntervalMs(record, volume)));
+    return { app, index, volumes, to, every, isSet };
   });
-}
+});
 
 /** Returns the field that a purge request needs for a volume whose snapshots are in sets. */
 export function setRetentionOn(node: string, record: AppRecord, volume: string): { sets?: SetRetention } {
