@@ -29,10 +29,11 @@ export async function scanReleaseDirs(root: string): Promise<(name: string) => s
   );
   const byApp = Map.groupBy(candidates, ({ app }) => app);
   return (name) =>
-    (byApp.get(name) ?? [])
-      .filter(({ dir }) => isReleaseOf(name, dir))
+    byApp
+      .get(name)
+      ?.filter(({ dir }) => isReleaseOf(name, dir))
       .map(({ dir }) => path.join(root, dir))
-      .sort();
+      .sort() ?? [];
 }
 
 /** Returns an unused path next to a release directory. `sweepReleaseDirs` cleans it after a crash. */

@@ -1,12 +1,14 @@
 import { uptime } from 'node:os';
-import { volumeWritersOn } from '../../app/claims.ts';
+import { volumeWritersOn, writtenVolumes } from '../../app/claims.ts';
+import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { composeSchema, volumeNames } from '../../app/definition/compose.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, lockKey, replicaCopyLockKey } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { type AppRecord, assertNoVolumeLost, deployDirectory, parseRecord } from '../../app/record.ts';
+import { appNamesByProject, createAppFilter, createNodeQuery } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { appIn, type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import { appIn, type ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
@@ -60,19 +62,48 @@ export async function scanLocalResources(
   return {
     containers: Map.groupBy(containers, (container) => container.project),
     volumes: new Set(await store.list()),
-    writers: volumeWritersOn(node, recordedAppsIn(view)),
+    writers: volumeWritersOn(node, appsWritingVolumes(view)),
     releaseDirs: await deployments(),
     bootedAt: Date.now() - uptime() * 1000,
   };
 }
 
+const appsWritingVolumes = createAppFilter(({ record }) => writtenVolumes(record).length > 0);
+
 /**
  * Returns the names of the recorded apps, followed by the local Compose projects without a record.
  */
-export function appNamesToReconcile({ apps }: ClusterView, { containers }: LocalAppResources): string[] {
-  const projects = new Set(apps.map(({ name }) => projectOf(name)));
+export function appNamesToReconcile(view: ClusterView, { containers }: LocalAppResources): string[] {
+  const projects = appNamesByProject(view);
   const unrecorded = [...containers.keys()].filter((name) => name !== '' && !projects.has(name));
-  return [...apps.map(({ name }) => name), ...unrecorded];
+  return view.apps.map(({ name }) => name).concat(unrecorded);
+}
+
+/** The apps of other masters that this node needs the release of, or runs services of. */
+const assignedAppsOf = createNodeQuery(({ name, record }, node) =>
+  releaseNeedsOf(node, record) || balancedServicesOn(node, record).length > 0 ? [name] : [],
+);
+
+/**
+ * Returns a test whether an app has containers, volumes or releases on this node, or needs some as a
+ * slave or additional node. Any other app is settled unless it is due, and in a large cluster that
+ * is most apps.
+ */
+export function createLocalAppTest(
+  node: string,
+  view: ClusterView,
+  local: LocalAppResources,
+): (name: string) => boolean {
+  const projects = appNamesByProject(view);
+  const withVolumes = appsWritingVolumes(view).filter(({ record }) =>
+    record.volumes.some((volume) => local.volumes.has(volume)),
+  );
+  const names = new Set([
+    ...assignedAppsOf(node, view),
+    ...[...local.containers.keys()].flatMap((project) => projects.get(project) ?? project),
+    ...withVolumes.map(({ name }) => name),
+  ]);
+  return (name) => names.has(name) || local.releaseDirs(name).length > 0;
 }
 
 export async function buildReconcileSituation(

@@ -1,7 +1,8 @@
 import { projectOf } from '../../app/identity.ts';
 import { deployDirectory, hasUnderscores } from '../../app/record.ts';
 import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
-import { appIn, type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.ts';
+import { createAppFilter } from '../../cluster/app-queries.ts';
+import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { restartRelease, startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
@@ -23,6 +24,7 @@ import {
 import {
   appNamesToReconcile,
   buildReconcileSituation,
+  createLocalAppTest,
   isAppLocked,
   isBecomingSlave,
   isRecordOutdated,
@@ -102,6 +104,8 @@ const IDLE_INTERVAL_MS = 60_000;
 
 /** Limits the rate of passes, because the records may change many times per second. */
 const MIN_PASS_INTERVAL_MS = 1_000;
+
+const stoppedAppsIn = createAppFilter(({ record }) => record.stopped);
 
 export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
   const { node, logger, releases } = deps;
@@ -332,7 +336,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       const record = recordOf(view, name);
       if (record && record.master !== node && runningServicesOf(record, services).length > 0) due.add(name);
     }
-    const stopped = recordedAppsIn(view).filter(({ record }) => record.stopped);
+    const stopped = stoppedAppsIn(view);
     stoppedBefore = new Map(stopped.map(({ name, record }) => [name, stoppedServicesOf(record)]));
   }
 
@@ -361,7 +365,9 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     const inDispute = (view.disputes ?? []).map(({ app }) => app);
     disputed = inDispute.filter((app) => recordOf(view, app)?.master !== node);
     const starts: Promise<boolean>[] = [];
+    const isLocal = createLocalAppTest(node, view, local);
     for (const name of names) {
+      if (!due.has(name) && !isLocal(name)) continue;
       const decision = await decideOrWait(view, local, name, false);
       // The app became due during this pass, and its containers may only appear to be running.
       if (cached && due.has(name) && decision.verdict === 'settled') wake();

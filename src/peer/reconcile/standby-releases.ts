@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { deployDirectory } from '../../app/record.ts';
 import type { ClusterView, RecordedApp } from '../../cluster/view.ts';
+import { appIn, recordOf } from '../../cluster/view.ts';
 import { declaredImagesOf, pinnedImagesOf } from '../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -51,6 +52,8 @@ export function createStandbyReleases(deps: {
   let retainedImages: Promise<ReadonlySet<string>> | undefined;
   let passSignal = new AbortController().signal;
 
+  const isNeeded = (record: RecordedApp['record']) => releaseNeedsOf(node, record)?.images === 'all';
+
   async function isComplete(app: string, directory: string): Promise<boolean> {
     const model = await readPinnedModel(directory);
     const images = pinnedImagesOf(model);
@@ -78,20 +81,21 @@ export function createStandbyReleases(deps: {
   }
 
   return {
-    begin({ apps }, signal) {
+    begin(view, signal) {
       passSignal = signal;
       retainedImages = undefined;
       if (performance.now() >= recheckAt) {
         complete.clear();
         recheckAt = performance.now() + RECHECK_INTERVAL_MS;
       }
-      const names = new Set(apps.map(({ name }) => name));
-      for (const name of runnable.keys()) if (!names.has(name)) runnable.delete(name);
-      for (const name of missing.keys()) if (!names.has(name)) setMissing(name, undefined);
+      for (const name of runnable.keys()) if (!appIn(view, name)) runnable.delete(name);
+      for (const name of missing.keys()) {
+        const record = recordOf(view, name);
+        if (record ? !isNeeded(record) : !appIn(view, name)) setMissing(name, undefined);
+      }
     },
     async isHere({ name, index, record }) {
-      const isNeeded = releaseNeedsOf(node, record)?.images === 'all';
-      if (isNeeded && complete.get(name) !== index) {
+      if (isNeeded(record) && complete.get(name) !== index) {
         if (!(await isComplete(name, deployDirectory(deployRoot, name, record)))) return false;
         complete.set(name, index);
       }

@@ -145,6 +145,12 @@ it.concurrent('a failed fetch is published, retried for a new record, and withdr
   expect(warnings).toEqual(["Cannot fetch the app's release for failover: n1 is away."]);
 });
 
+it.concurrent('a failed fetch is withdrawn when the app gets another slave', async () => {
+  const { reconcile, published } = await slave(['folder'], new CoveyError('unavailable', 'n1 is away'));
+  await reconcile([viewWith(), viewWith({ slave: 'n3' }, 2)]);
+  expect(published).toEqual([{ shop: 'n1 is away' }, {}]);
+});
+
 it.concurrent.each(['locked', 'cancelled'] as const)(
   'a fetch that yields to an operation is not reported (%s)',
   async (code) => {
