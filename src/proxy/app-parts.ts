@@ -3,14 +3,21 @@ import { appModelOf } from '../app/model.ts';
 import type { AppRecord } from '../app/record.ts';
 import { siteHosts } from '../app/shared-hosts.ts';
 import { isAppStopped, isBalancingSuspended, stoppedSiteIndexes } from '../app/stopped.ts';
-import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
+import { appsWithWildcardIn } from '../cluster/app-queries.ts';
+import {
+  appIn,
+  type ClusterView,
+  type RecordedApp,
+  recordedAppsIn,
+  type ViewedApp,
+} from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
-import { isWildcardHost, wildcardFor } from '../render/wildcards.ts';
+import { wildcardFor } from '../render/wildcards.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
@@ -65,44 +72,69 @@ export function createAppPartsBuilder({
     hostsOfDomains(name, app.domains);
     return app;
   });
+
+  /** The parts of apps that depend on nothing but the record, which is true for most apps. */
+  const plainParts = new WeakMap<ViewedApp, PartsOfApp>();
+
+  /** An unreadable record yields errors, so the app keeps its live parts. */
+  function partsOfApp(view: ClusterView, app: ViewedApp): PartsOfApp {
+    const { name } = app;
+    const isPlain = !view.holds?.has(name) && !view.maintenance.has(name) && !view.replicas?.has(name);
+    const cached = isPlain ? plainParts.get(app) : undefined;
+    if (cached) return cached;
+    if ('error' in app) return { site: { error: app.error }, route: { error: app.error } };
+    const build = <T>(partOf: BuildPart<T>) =>
+      partOrError(() => partOf(name, app.record, contextOf(view, app, node)));
+    const parts = { site: build(caddyOf), route: build(haproxyOf) };
+    if (isPlain && !spreadPorts(app.record, view.members)) plainParts.set(app, parts);
+    return parts;
+  }
+
   return (view, last) => {
-    const caddy = buildParts(view, node, caddyOf);
-    const haproxy = buildParts(view, node, haproxyOf);
-    const heldBack = holdBack(view, last, { caddy, haproxy });
-    addSharedHosts({ caddy, haproxy }, view, node);
-    addExactHosts(caddy, view, node);
-    const local = [...caddy].filter(([, part]) => !('value' in part) || part.value.master === node);
-    const indexes = new Map(view.apps.map(({ name, index }) => [name, index]));
-    const current = local.map(([name, part]): [string, PartOrError<CaddyApp>] => {
-      if (!('value' in part)) return [name, part];
-      const index = indexes.get(name) ?? 0;
-      const balanced = withBalanceState(part.value, index, view.balance?.get(name));
-      return [name, { value: withReplacements(balanced, index, view.standIns?.get(name)) }];
-    });
-    return { caddy: new Map(current), haproxy, heldBack };
+    const all: AppParts = { caddy: new Map(), haproxy: new Map(), heldBack: new Set() };
+    for (const app of view.apps) addParts(all, app.name, partsOfApp(view, app), last);
+    addSharedHosts(all, view, node);
+    addExactHosts(all.caddy, view, node);
+    return { ...all, caddy: localSites(all.caddy, view, node) };
   };
 }
 
-/** Copies the error of one part to the app's other part, and returns the parts that it withheld. */
-function holdBack(
-  view: ClusterView,
+interface PartsOfApp {
+  site: PartOrError<CaddyApp>;
+  route: PartOrError<HaproxyApp>;
+}
+
+/** Adds an app's parts. The error of one part is copied to the other one, if that has a live version. */
+function addParts(
+  { caddy, haproxy, heldBack }: AppParts,
+  name: string,
+  { site, route }: PartsOfApp,
   last: Pick<GoodParts, 'caddy' | 'haproxy'>,
-  { caddy, haproxy }: Pick<AppParts, 'caddy' | 'haproxy'>,
-): Set<string> {
-  const heldBack = new Set<string>();
-  for (const { name } of view.apps) {
-    const [site, route] = [caddy.get(name), haproxy.get(name)];
-    if (site === undefined || route === undefined) continue;
-    if ('error' in route && 'value' in site && last.caddy.has(name)) {
-      caddy.set(name, route);
-      heldBack.add(`${name} caddy`);
-    }
-    if ('error' in site && 'value' in route && last.haproxy.has(name)) {
-      haproxy.set(name, site);
-      heldBack.add(`${name} haproxy`);
-    }
+): void {
+  caddy.set(name, site);
+  haproxy.set(name, route);
+  if ('error' in route && 'value' in site && last.caddy.has(name)) {
+    caddy.set(name, route);
+    heldBack.add(`${name} caddy`);
   }
-  return heldBack;
+  if ('error' in site && 'value' in route && last.haproxy.has(name)) {
+    haproxy.set(name, site);
+    heldBack.add(`${name} haproxy`);
+  }
+}
+
+/** Returns the errors, and the sites that this node serves with its local state of their apps. */
+function localSites(all: AppParts['caddy'], view: ClusterView, node: string): AppParts['caddy'] {
+  const local: AppParts['caddy'] = new Map();
+  for (const [name, part] of all) if ('error' in part || part.value.master === node) local.set(name, part);
+  for (const name of new Set([...(view.balance?.keys() ?? []), ...(view.standIns?.keys() ?? [])])) {
+    const part = local.get(name);
+    if (part === undefined || 'error' in part) continue;
+    const index = appIn(view, name)?.index ?? 0;
+    const balanced = withBalanceState(part.value, index, view.balance?.get(name));
+    local.set(name, { value: withReplacements(balanced, index, view.standIns?.get(name)) });
+  }
+  return local;
 }
 
 /** The inputs of a part other than the record. */
@@ -129,31 +161,24 @@ function cachePerRecord<T>(build: BuildPart<T>): BuildPart<T> {
   };
 }
 
-/**
- * Returns each app's part or error. An unreadable record yields an error, so the app keeps its live
- * part.
- */
-function buildParts<T>(view: ClusterView, node: string, build: BuildPart<T>): Map<string, PartOrError<T>> {
-  const parts = new Map<string, PartOrError<T>>();
-  for (const app of view.apps) {
-    if ('error' in app) {
-      parts.set(app.name, { error: app.error });
-      continue;
-    }
-    try {
-      const { name, record } = app;
-      const replicas = record.master === node ? view.replicas?.get(name) : undefined;
-      const maintenance = view.maintenance.has(name) || isAppStopped(record);
-      const spread = spreadPorts(record, view.members);
-      const context = { maintenance, place: cutoverStateOf(view, app, node), replicas, spread };
-      parts.set(name, { value: build(name, record, context) });
-    } catch (thrown) {
-      const error = asCoveyError(thrown);
-      if (error.code !== 'invalid') throw error;
-      parts.set(app.name, { error: error.message });
-    }
+function contextOf(view: ClusterView, app: RecordedApp, node: string): PartContext {
+  const { name, record } = app;
+  return {
+    maintenance: view.maintenance.has(name) || isAppStopped(record),
+    place: cutoverStateOf(view, app, node),
+    replicas: record.master === node ? view.replicas?.get(name) : undefined,
+    spread: spreadPorts(record, view.members),
+  };
+}
+
+function partOrError<T>(build: () => T): PartOrError<T> {
+  try {
+    return { value: build() };
+  } catch (thrown) {
+    const error = asCoveyError(thrown);
+    if (error.code !== 'invalid') throw error;
+    return { error: error.message };
   }
-  return parts;
 }
 
 /** @param cutover this node's state in the app's cutover, if there is one */
@@ -207,7 +232,7 @@ export function buildHaproxyApp(name: string, record: AppRecord, maintenance: bo
  */
 function addExactHosts(parts: Map<string, PartOrError<CaddyApp>>, view: ClusterView, node: string): void {
   const apps = recordedAppsIn(view);
-  for (const app of apps.filter(({ record }) => record.domains.some(isWildcardHost))) {
+  for (const app of appsWithWildcardIn(view)) {
     const part = parts.get(app.name);
     if (part === undefined || 'error' in part || part.value.master !== node) continue;
     const own = new Set(siteHosts(app));

@@ -4,6 +4,7 @@ import type { AppRecord } from '../app/record.ts';
 import type { QuarantinedPart } from '../cluster/served.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { haveSameItems, incrementalFlatMap } from '../lib/incremental.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import {
   type CaddyApp,
@@ -12,8 +13,12 @@ import {
   renderCaddyPart,
   renderCaddySections,
 } from '../render/caddy.ts';
-import { type HaproxyApp, renderHaproxy, renderHaproxyApp } from '../render/haproxy/config.ts';
-import { type DomainMap, renderDomainMap } from '../render/haproxy/domains.ts';
+import {
+  affectsHaproxyConfig,
+  type HaproxyApp,
+  renderHaproxy,
+  renderHaproxyApp,
+} from '../render/haproxy/config.ts';
 import { type HaproxyNodeTls, type HaproxySettings, haproxyDefaults } from '../render/haproxy/settings.ts';
 import { buildCaddyApp, buildHaproxyApp, createAppPartsBuilder } from './app-parts.ts';
 import type { CaddyControl } from './caddy/caddy.ts';
@@ -27,15 +32,14 @@ import {
 } from './cutover/diversions.ts';
 import { fallbackRoutes, rerouteLeavingApps, withHoldsOpen } from './cutover/fallback.ts';
 import { prepareSharedHosts } from './cutover/shared-hosts.ts';
+import { createDomainMapRenderer, type RenderedDomains } from './domain-maps.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
-import { nextHostOwners } from './shared-hosts.ts';
 import {
   assertNoPartConflicts,
   type HaproxyConfigPart,
-  hostsOfPart,
   type ResolvedSwarm,
   resolveSwarmKeys,
   splitHaproxyParts,
@@ -104,7 +108,7 @@ type ChangeableProxySettings = Required<Pick<CaddySettings, 'acme'>> &
   Pick<HaproxySettings, 'trusted' | 'proxyProtocol'>;
 
 interface HaproxyTarget extends ProxyTarget<HaproxyConfigPart> {
-  domainMap(parts: ReadonlyMap<string, HaproxyConfigPart>): DomainMap;
+  domainMap(parts: ReadonlyMap<string, HaproxyConfigPart>): RenderedDomains;
   /** Writes the files even if HAProxy is down, and then throws `unavailable`. */
   applyUnvalidated(parts: ReadonlyMap<string, HaproxyConfigPart>, rejected?: boolean): Promise<void>;
 }
@@ -119,23 +123,27 @@ function createRenderers(node: string, settings: CaddySettings, haproxySettings:
   const caddyText = memoizeByObject((app: CaddyApp) => renderCaddyPart(app, settings));
   const haproxyText = memoizeByObject((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
   const partsOf = createAppPartsBuilder({ node, settings, caddyText, haproxyText });
-  return { textSettings, caddyText, haproxyText, partsOf };
+  const configuredApps = incrementalFlatMap((app: HaproxyApp) =>
+    affectsHaproxyConfig(app, haproxyText(app)) ? [app] : [],
+  );
+  return { textSettings, caddyText, haproxyText, partsOf, configuredApps };
 }
 
 export function createApplier(deps: ApplierDeps): Applier {
   const { node, caddy, haproxy, goodParts, diversions } = deps;
   let { settings, haproxySettings = haproxyDefaults } = deps;
   let good: GoodParts | undefined;
-  let loaded: readonly string[] | undefined;
+  let loaded: { apps: readonly CaddyApp[]; pieces: readonly string[] } | undefined;
   let applied: { parts: GoodParts; members: ClusterView['members'] } | undefined;
   /** The app parts that HAProxy rejected in the last `apply`. */
   let rejectedRoutes: ReadonlyMap<string, HaproxyApp> = new Map();
-  let { textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings);
+  const renderDomains = createDomainMapRenderer();
+  let renderers = createRenderers(node, settings, haproxySettings);
   let changedSettings: ChangeableProxySettings | undefined;
 
   function recreateRenderers(changes: Partial<HaproxySettings>): void {
     haproxySettings = { ...haproxySettings, ...changes };
-    ({ textSettings, caddyText, haproxyText, partsOf } = createRenderers(node, settings, haproxySettings));
+    renderers = createRenderers(node, settings, haproxySettings);
   }
 
   function adoptChangedSettings(): void {
@@ -149,15 +157,17 @@ export function createApplier(deps: ApplierDeps): Applier {
   }
 
   const caddyTarget = (signal: AbortSignal, outdated: AbortSignal): ProxyTarget<CaddyApp> => {
-    const render = (apps: ReadonlyMap<string, CaddyApp>) =>
-      renderCaddySections({ node, apps: [...apps.values()], settings, part: caddyText });
+    const render = (apps: readonly CaddyApp[]) =>
+      renderCaddySections({ node, apps, settings, part: renderers.caddyText });
     return {
-      validate: (apps) => caddy.validate(render(apps).join('\n'), signal),
-      apply: async (apps, rejected) => {
+      validate: (parts) => caddy.validate(render([...parts.values()]).join('\n'), signal),
+      apply: async (parts, rejected) => {
+        const apps = [...parts.values()];
+        if (loaded && haveSameItems(apps, loaded.apps)) return;
         const pieces = render(apps);
-        if (isDeepStrictEqual(pieces, loaded)) return;
-        await caddy.load(pieces, signal, rejected ? signal : outdated);
-        loaded = pieces;
+        if (!loaded || !haveSameItems(pieces, loaded.pieces))
+          await caddy.load(pieces, signal, rejected ? signal : outdated);
+        loaded = { apps, pieces };
       },
     };
   };
@@ -167,21 +177,18 @@ export function createApplier(deps: ApplierDeps): Applier {
     signal: AbortSignal,
     outdated: AbortSignal,
   ): HaproxyTarget => {
-    const { hosts: owners = new Map<string, string>(), haproxy: before = new Map() } = good ?? {};
+    const live = good ?? { hosts: new Map(), haproxy: new Map() };
     const domainMap = memoizeByObject((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
-      renderDomainMap({
-        ...splitHaproxyParts(parts),
-        held: nextHostOwners(owners, before, parts),
-        hosts: hostsOfPart,
-      }),
+      renderDomains(parts, live),
     );
     const render = memoizeByObject((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
       renderHaproxy({
         node,
         members,
-        ...splitHaproxyParts(parts),
+        apps: renderers.configuredApps(splitHaproxyParts(parts).apps),
+        swarm: splitHaproxyParts(parts).swarm,
         settings: haproxySettings,
-        part: haproxyText,
+        part: renderers.haproxyText,
       }),
     );
     const validate = async (parts: ReadonlyMap<string, HaproxyConfigPart>) => {
@@ -189,7 +196,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       await haproxy.validate(render(parts), signal);
     };
     const applyUnvalidated: HaproxyTarget['applyUnvalidated'] = async (parts, rejected) => {
-      const map = new Map(domainMap(parts).entries);
+      const map = domainMap(parts).entries;
       await haproxy.apply({ config: render(parts), map }, signal, rejected ? signal : outdated);
     };
     return {
@@ -212,9 +219,10 @@ export function createApplier(deps: ApplierDeps): Applier {
     appRoutes: ReadonlyMap<string, PartOrError<HaproxyApp>>,
     last: ReadonlyMap<string, HaproxyConfigPart>,
     { validate }: ProxyTarget<HaproxyConfigPart>,
-  ): Promise<{ desired: Map<string, PartOrError<HaproxyConfigPart>>; swarm: ResolvedSwarm }> => {
+  ): Promise<{ desired: ReadonlyMap<string, PartOrError<HaproxyConfigPart>>; swarm: ResolvedSwarm }> => {
     let apps = appRoutes;
     let swarm = resolveSwarmKeys(view, apps, last);
+    if (swarm.parts.size === 0) return { desired: apps, swarm };
     const loses = ({ key }: { key: string }) => swarm.faults.has(`${SWARM_PREFIX}${key}`);
     if (view.swarm?.some((each) => 'value' in each && loses(each))) {
       const good = new Map(splitHaproxyParts(last).apps.map((app) => [app.name, app]));
@@ -249,7 +257,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     },
     show: async (view, app) => {
       const last = good ?? (await goodParts.load());
-      const parts = partsOf(view, last);
+      const parts = renderers.partsOf(view, last);
       const swarm = resolveSwarmKeys(view, withoutRejectedParts(parts.haproxy, rejectedRoutes), last.haproxy);
       const desired = {
         caddy: partsOrLastGood(parts.caddy, withCurrentProtection(last.caddy, view)),
@@ -261,8 +269,8 @@ export function createApplier(deps: ApplierDeps): Applier {
       };
       const renderTexts = (parts: ProxyParts) =>
         app === undefined
-          ? renderProxyFiles(parts, view.members, textSettings)
-          : renderProxyFilesOfApp(app, parts, view.members, textSettings);
+          ? renderProxyFiles(parts, view.members, renderers.textSettings)
+          : renderProxyFilesOfApp(app, parts, view.members, renderers.textSettings);
       const rejected = [
         ...errorsOf('caddy', parts.caddy),
         ...errorsOf('haproxy', parts.haproxy),
@@ -272,16 +280,16 @@ export function createApplier(deps: ApplierDeps): Applier {
         desired: renderTexts(desired),
         live:
           app === undefined && applied !== undefined
-            ? renderProxyFiles(applied.parts, applied.members, textSettings)
+            ? renderProxyFiles(applied.parts, applied.members, renderers.textSettings)
             : renderTexts(last),
         refused: rejected.filter((each) => app === undefined || each.app === app),
       };
     },
     apply: async (view, signal, outdated = signal) => {
       adoptChangedSettings();
-      const quarantined: QuarantinedPart[] = view.apps.flatMap((app) =>
-        'error' in app ? [{ app: app.name, part: 'record', error: app.error }] : [],
-      );
+      const quarantined: QuarantinedPart[] = view.apps
+        .filter((app) => 'error' in app)
+        .map(({ name, error }) => ({ app: name, part: 'record', error }));
       good ??= await goodParts.load();
       const nodeTls = deps.nodeTls?.next(view.members);
       if (nodeTls !== haproxySettings.nodeTls) recreateRenderers({ nodeTls });
@@ -297,7 +305,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         good = { ...good, haproxy: new Map(domainsOnly) };
         await haproxyTarget(view, signal, outdated).applyUnvalidated(good.haproxy);
       }
-      const parts = partsOf(view, good);
+      const parts = renderers.partsOf(view, good);
       await diversions?.set(remainingDiversions(good, parts));
       const forCaddy = caddyTarget(signal, outdated);
       const forHaproxy = haproxyTarget(view, signal, outdated);
@@ -344,9 +352,10 @@ export function createApplier(deps: ApplierDeps): Applier {
       // only warms the cache; validated again on apply
       if (nextParts) forHaproxy.validate(nextParts).catch(() => undefined);
       rejectedRoutes = new Map(
-        [...parts.haproxy].flatMap(([app, part]) =>
-          'value' in part && haproxyResult.quarantined.has(app) ? [[app, part.value]] : [],
-        ),
+        [...haproxyResult.quarantined.keys()].flatMap((app) => {
+          const part = parts.haproxy.get(app);
+          return part && 'value' in part ? [[app, part.value]] : [];
+        }),
       );
       applied = { parts: good, members: view.members };
       await goodParts.save(good);

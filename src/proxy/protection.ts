@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AppRecord } from '../app/record.ts';
-import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
+import { createAppFilter } from '../cluster/app-queries.ts';
+import { type ClusterView, recordOf } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 
 /** Returns the app for Caddy with the protected sites of its record. */
@@ -16,11 +17,16 @@ export function withProtectedSites(app: CaddyApp, { protection }: AppRecord): Ca
 export function withCurrentProtection(
   parts: ReadonlyMap<string, CaddyApp>,
   view: ClusterView,
-): Map<string, CaddyApp> {
+): ReadonlyMap<string, CaddyApp> {
+  const wereProtected = [...parts.values()].filter(({ protectedSites }) => protectedSites);
+  const affected = [...wereProtected, ...protectedAppsIn(view)];
+  if (affected.length === 0) return parts;
   const current = new Map(parts);
-  for (const { name, record } of recordedAppsIn(view)) {
-    const part = parts.get(name);
-    if (part !== undefined) current.set(name, withProtectedSites(part, record));
+  for (const { name } of affected) {
+    const [part, record] = [parts.get(name), recordOf(view, name)];
+    if (part && record) current.set(name, withProtectedSites(part, record));
   }
   return current;
 }
+
+const protectedAppsIn = createAppFilter(({ record }) => record.protection?.length);

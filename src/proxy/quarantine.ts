@@ -45,9 +45,9 @@ export async function applyWithQuarantine<T>(
   const quarantined = new Map<string, string>();
   const combined = new Map<string, T>();
   for (const [app, part] of desired) {
-    const last = good.get(app);
     if ('value' in part) combined.set(app, part.value);
     else {
+      const last = good.get(app);
       quarantined.set(app, part.error);
       if (last !== undefined) combined.set(app, last);
     }

@@ -1,5 +1,5 @@
 import type { AppRecord } from '../app/record.ts';
-import { type ClusterView, type ContainerReplacements, recordedAppsIn } from '../cluster/view.ts';
+import { type ClusterView, type ContainerReplacements, recordOf } from '../cluster/view.ts';
 import { findAmbiguousContainers, findServiceReplicas, type RoutableContainer } from './replicas.ts';
 
 /** Tracks the hosts that replace container names on this node. */
@@ -21,24 +21,23 @@ type Counts = Readonly<Record<string, number>>;
 
 export function createReplacementStates(node: string): ReplacementStates {
   const all = new Map<string, ContainerReplacements>();
-  /** The highest number of containers that each service has had, per record. */
-  const peaks = new WeakMap<AppRecord, Counts>();
+  /** The highest number of containers that each service has had since its app's record changed. */
+  const peaks = new Map<string, { record: AppRecord; counts: Counts }>();
   /**
    * Returns the peak counts. Recreated containers disappear and return one by one. HAProxy keeps
    * their servers meanwhile, because each removal would cause a reload and delay the next change.
    */
-  const peakCounts = (view: ClusterView, now: ReadonlyMap<string, Counts>): Map<string, Counts> =>
-    new Map(
-      recordedAppsIn(view).flatMap(({ name, record }): [string, Counts][] => {
-        const [before, counts] = [peaks.get(record), now.get(name)];
-        if (before === undefined && counts === undefined) return [];
-        const found: Record<string, number> = { ...before };
-        for (const [container, count] of Object.entries(counts ?? {}))
-          found[container] = Math.max(count, found[container] ?? 0);
-        peaks.set(record, found);
-        return [[name, found]];
-      }),
-    );
+  function peakCounts(view: ClusterView, now: ReadonlyMap<string, Counts>): Map<string, Counts> {
+    for (const [name, { record }] of peaks) if (record !== recordOf(view, name)) peaks.delete(name);
+    for (const [name, current] of now) {
+      const record = recordOf(view, name);
+      const counts = { ...peaks.get(name)?.counts };
+      for (const [container, count] of Object.entries(current))
+        counts[container] = Math.max(count, counts[container] ?? 0);
+      if (record) peaks.set(name, { record, counts });
+    }
+    return new Map([...peaks].map(([name, { counts }]) => [name, counts]));
+  }
   let containers = findAmbiguousContainers([]);
   const stillApplies = (view: ClusterView, name: string) =>
     view.apps.some((app) => app.name === name && (!('record' in app) || app.record.master === node));

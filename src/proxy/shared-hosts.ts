@@ -1,5 +1,6 @@
-import { areRelayed, findSharedHosts } from '../app/shared-hosts.ts';
-import { type ClusterView, recordedAppsIn } from '../cluster/view.ts';
+import { areRelayed } from '../app/shared-hosts.ts';
+import { sharedHostsIn } from '../cluster/app-queries.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { formatSiteAddress, type SiteAddress, servedAddresses } from '../render/caddyfile/address.ts';
@@ -31,7 +32,7 @@ interface SharedSite {
  * @param parts of all apps in the cluster; changed in place
  */
 export function addSharedHosts(parts: Parts, view: ClusterView, node: string): void {
-  const shared = findSharedHosts(recordedAppsIn(view));
+  const shared = sharedHostsIn(view);
   if (shared.length === 0) return;
   const original = new Map(parts.caddy);
   for (const [host, sharing] of shared) {
@@ -107,11 +108,13 @@ function update<T>(
  * apps that ran on one node are separated, the host goes to the one that is not in maintenance, or
  * else to the one that moved: that was a failover, and the old node is down.
  * @param owners the result for `before`
+ * @param sharing the parts of `now` that may share a host
  */
 export function nextHostOwners(
   owners: ReadonlyMap<string, string>,
   before: ReadonlyMap<string, HaproxyConfigPart>,
   now: ReadonlyMap<string, HaproxyConfigPart>,
+  sharing: Iterable<HaproxyConfigPart> = now.values(),
 ): ReadonlyMap<string, string> {
   const appIn = (parts: typeof now, name: string | undefined): HaproxyApp | undefined => {
     const part = name === undefined ? undefined : parts.get(name);
@@ -120,7 +123,7 @@ export function nextHostOwners(
   const oldMaster = ({ name }: HaproxyApp) => appIn(before, name)?.master;
   const rank = (app: HaproxyApp) => (app.maintenance ? 0 : 2) + (app.master === oldMaster(app) ? 0 : 1);
   const changed = new Map<string, string>();
-  for (const app of now.values()) {
+  for (const app of sharing) {
     if (isSwarmPart(app)) continue;
     for (const host of hostsOfPart(app)) {
       const owner = appIn(now, changed.get(host) ?? owners.get(host));

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { SWARM_PREFIX } from '../app/keys.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import { CoveyError } from '../lib/errors.ts';
+import { incrementalFlatMap } from '../lib/incremental.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import type { HaproxyApp, HaproxySwarm } from '../render/haproxy/config.ts';
 import { findProxyConflicts, type ProxyClaimant, type ProxyConflict } from '../render/haproxy/conflicts.ts';
@@ -16,16 +17,12 @@ export function isSwarmPart(part: HaproxyConfigPart): part is HaproxySwarm {
 }
 
 /** Separates the parts of apps from those of swarm keys. */
-export function splitHaproxyParts(parts: ReadonlyMap<string, HaproxyConfigPart>): {
-  apps: HaproxyApp[];
-  swarm: HaproxySwarm[];
-} {
+export const splitHaproxyParts = memoizeByObject((parts: ReadonlyMap<string, HaproxyConfigPart>) => {
   const all = [...parts.values()];
-  return {
-    apps: all.filter((part): part is HaproxyApp => !isSwarmPart(part)),
-    swarm: all.filter(isSwarmPart),
-  };
-}
+  const apps: readonly HaproxyApp[] = all.filter((part): part is HaproxyApp => !isSwarmPart(part));
+  const swarm: readonly HaproxySwarm[] = all.filter(isSwarmPart);
+  return { apps, swarm };
+});
 
 /** Returns a part's name as `covey status` shows it. */
 export function haproxyPartName(part: HaproxyConfigPart): string {
@@ -37,7 +34,7 @@ export interface ResolvedSwarm {
   /** The reason why a key is not served as written. It is the same on every node. */
   faults: Map<string, string>;
   /** The last good parts, except those of keys that now conflict with an app or another key. */
-  good: Map<string, HaproxyConfigPart>;
+  good: ReadonlyMap<string, HaproxyConfigPart>;
 }
 
 /**
@@ -50,8 +47,9 @@ export function resolveSwarmKeys(
   apps: ReadonlyMap<string, PartOrError<HaproxyApp>>,
   good: ReadonlyMap<string, HaproxyConfigPart>,
 ): ResolvedSwarm {
-  const resolved: ResolvedSwarm = { parts: new Map(), faults: new Map(), good: new Map(good) };
+  const resolved: ResolvedSwarm = { parts: new Map(), faults: new Map(), good };
   if (swarm.length === 0) return resolved;
+  const stillGood = new Map(good);
   const claimed: ProxyClaimant[] = [...apps].flatMap(([name, part]) => {
     const live = 'value' in part ? part.value : good.get(name);
     return live ? [claimant(live)] : [];
@@ -62,7 +60,7 @@ export function resolveSwarmKeys(
     const fault = 'error' in each ? each.error : desired && describeConflicts(claimant(desired), claimed);
     const last = good.get(name);
     const lastClashes = last !== undefined && describeConflicts(claimant(last), claimed) !== undefined;
-    if (lastClashes) resolved.good.delete(name);
+    if (lastClashes) stillGood.delete(name);
     if (desired && fault === undefined) {
       resolved.parts.set(name, { value: desired });
       claimed.push(claimant(desired));
@@ -73,7 +71,7 @@ export function resolveSwarmKeys(
     resolved.parts.set(name, { error });
     if (last && !lastClashes) claimed.push(claimant(last));
   }
-  return resolved;
+  return { ...resolved, good: stillGood };
 }
 
 /**
@@ -142,14 +140,19 @@ const describeClash =
  * @throws CoveyError `invalid`, naming both apps or swarm keys
  */
 export function assertNoPartConflicts(parts: ReadonlyMap<string, HaproxyConfigPart>): void {
-  const all = [...parts.values()];
+  const { apps, swarm } = splitHaproxyParts(parts);
   // Apps may share hosts, so without swarm keys only their HAPROXY sections can conflict.
-  const claiming = all.some(isSwarmPart)
-    ? all
-    : all.filter(({ haproxy = {} }) => Object.keys(haproxy).length > 0);
-  const [clash] = findProxyConflicts(claiming.map(claimant));
+  const clash = firstConflictOf(swarm.length > 0 ? [...parts.values()] : appsWithSections(apps));
   if (clash === undefined) return;
   const label = clash.kind === 'bind' ? 'port' : clash.kind;
   const claim = `${label} ${clash.value} is claimed by ${clash.apps.join(' and ')}`;
   throw new CoveyError('invalid', clash.kind === 'domain' ? `The ${claim}.` : `HAPROXY: the ${claim}`);
 }
+
+const appsWithSections = incrementalFlatMap((app: HaproxyApp) =>
+  Object.keys(app.haproxy ?? {}).length > 0 ? [app] : [],
+);
+
+const firstConflictOf = memoizeByObject(
+  (parts: readonly HaproxyConfigPart[]) => findProxyConflicts(parts.map(claimant))[0],
+);

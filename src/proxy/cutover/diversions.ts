@@ -7,7 +7,7 @@ import type { HaproxyApp } from '../../render/haproxy/config.ts';
 import { forwardSocket, type HoldGateState, holdId, holdSocket } from '../../render/haproxy/hold.ts';
 import type { AppParts } from '../app-parts.ts';
 import type { GoodParts } from '../good-parts.ts';
-import { type PartOrError, partsOrLastGood } from '../quarantine.ts';
+import type { PartOrError } from '../quarantine.ts';
 import { type HaproxyConfigPart, isSwarmPart, splitHaproxyParts } from '../swarm.ts';
 
 /**
@@ -252,15 +252,17 @@ export function interimDiversions(
   desired: ReadonlyMap<string, PartOrError<HaproxyConfigPart>>,
 ): Diversion[] {
   const already = new Map(divertedApps(live).map((app) => [app.name, app]));
-  const routedHere = new Set(
-    splitHaproxyParts(live)
-      .apps.filter(({ leadsTo, master }) => (leadsTo ?? master) === node)
-      .map(({ name }) => name),
-  );
-  return divertedApps(partsOrLastGood(desired, live)).flatMap((app) => {
+  const isRoutedHere = (last: HaproxyConfigPart | undefined) =>
+    last !== undefined && !isSwarmPart(last) && (last.leadsTo ?? last.master) === node;
+  const diverted = new Map<string, HaproxyConfigPart>();
+  for (const [name, part] of desired) {
+    const next = 'value' in part ? part.value : live.get(name);
+    if (next && !isSwarmPart(next) && next.isAside) diverted.set(name, next);
+  }
+  return divertedApps(diverted).flatMap((app) => {
     const before = already.get(app.name);
     if (before) return { ...app, waits: before.waits || app.waits };
-    return routedHere.has(app.name) ? [] : app;
+    return isRoutedHere(live.get(app.name)) ? [] : app;
   });
 }
 

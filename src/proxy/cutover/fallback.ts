@@ -2,7 +2,7 @@ import type { ClusterView } from '../../cluster/view.ts';
 import type { HaproxyApp } from '../../render/haproxy/config.ts';
 import type { HoldGateState } from '../../render/haproxy/hold.ts';
 import type { PartOrError } from '../quarantine.ts';
-import { type HaproxyConfigPart, isSwarmPart } from '../swarm.ts';
+import { type HaproxyConfigPart, isSwarmPart, splitHaproxyParts } from '../swarm.ts';
 
 /**
  * Returns the parts that HAProxy falls back to if it rejects the newest part of an app during or
@@ -16,10 +16,9 @@ export function fallbackRoutes(
   live: ReadonlyMap<string, HaproxyConfigPart>,
   holds: ClusterView['holds'],
 ): ReadonlyMap<string, HaproxyConfigPart> {
-  const found = new Map(live);
-  for (const [app, last] of live) {
-    if (isSwarmPart(last)) continue;
-    const { leadsTo: before, waits: lastWaits, ports: lastPorts } = last;
+  const found = new Map<string, HaproxyApp>();
+  for (const last of splitHaproxyParts(live).apps) {
+    const { name: app, leadsTo: before, waits: lastWaits, ports: lastPorts } = last;
     const isHeld = holds?.has(app) ?? false;
     if (!isHeld && before === undefined && lastWaits === undefined && lastPorts === undefined) continue;
     const {
@@ -45,7 +44,7 @@ export function fallbackRoutes(
       });
     } else if (!isHeld) found.set(app, routeTo(own, before ?? last.master));
   }
-  return found;
+  return found.size === 0 ? live : new Map([...live, ...found]);
 }
 
 function routeTo(own: HaproxyApp, leadsTo: string): HaproxyApp {
@@ -83,12 +82,9 @@ export function withHoldsOpen(
   live: ReadonlyMap<string, HaproxyConfigPart>,
 ): ReadonlyMap<string, HaproxyConfigPart> | undefined {
   const waits: HoldGateState = 'open';
+  const held = splitHaproxyParts(live).apps.filter((app) => app.waits === 'closed');
+  if (held.length === 0) return undefined;
   const parts = new Map(live);
-  let hasChanged = false;
-  for (const [app, part] of live) {
-    if (isSwarmPart(part) || part.waits !== 'closed') continue;
-    parts.set(app, { ...part, waits, ...(part.ports && { ports: waits }) });
-    hasChanged = true;
-  }
-  return hasChanged ? parts : undefined;
+  for (const app of held) parts.set(app.name, { ...app, waits, ...(app.ports && { ports: waits }) });
+  return parts;
 }

@@ -2,7 +2,7 @@ import type { HaproxyApp } from '../../render/haproxy/config.ts';
 import type { AppParts } from '../app-parts.ts';
 import type { GoodParts } from '../good-parts.ts';
 import type { PartOrError } from '../quarantine.ts';
-import { type HaproxyConfigPart, hostsOfPart, isSwarmPart } from '../swarm.ts';
+import { type HaproxyConfigPart, hostsOfPart, splitHaproxyParts } from '../swarm.ts';
 
 /**
  * Returns HAProxy's live parts with the changes that must precede a change of Caddy, or undefined
@@ -14,19 +14,21 @@ export function prepareSharedHosts(
   desired: Pick<AppParts, 'caddy' | 'haproxy'>,
   live: Pick<GoodParts, 'caddy' | 'haproxy'>,
 ): ReadonlyMap<string, PartOrError<HaproxyConfigPart>> | undefined {
+  const sharing = splitHaproxyParts(live.haproxy).apps.filter(({ sharedHosts }) => sharedHosts);
+  if (sharing.length === 0) return undefined;
   const relayed = new Set(
     [...live.caddy.values()].flatMap(({ remoteSites = [] }) => remoteSites.flatMap(({ app }) => app ?? [])),
   );
   const changed = new Map<string, HaproxyApp>();
-  for (const [name, last] of live.haproxy) {
-    if (isSwarmPart(last) || last.sharedHosts === undefined) continue;
+  for (const last of sharing) {
+    const { name, sharedHosts = [] } = last;
     const part = desired.haproxy.get(name);
     if (part !== undefined && 'error' in part) continue;
     if (relayed.has(name) && part?.value.waits === 'closed' && part.value.isAside && !last.isAside) {
       changed.set(name, { ...last, waits: 'closed', isAside: true });
     } else if (live.caddy.has(name)) {
       const remaining = part ? hostsOfPart(part.value) : [];
-      const dropped = last.sharedHosts.map(({ host }) => host).filter((host) => !remaining.includes(host));
+      const dropped = sharedHosts.map(({ host }) => host).filter((host) => !remaining.includes(host));
       if (dropped.length > 0) changed.set(name, withoutHosts(last, dropped));
     }
   }

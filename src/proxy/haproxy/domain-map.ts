@@ -26,7 +26,9 @@ const COMMANDS_PER_LINE = 50;
 
 export function createDomainMap(path: string, runtime: HaproxyCommand): DomainMapControl {
   const write = async (entries: DomainMapEntries): Promise<void> => {
-    await writeIfChanged(path, [...entries].map(([key, value]) => `${key} ${value}\n`).join(''));
+    let text = '';
+    for (const [key, value] of entries) text += `${key} ${value}\n`;
+    await writeIfChanged(path, text);
   };
   const show = async (signal: AbortSignal) => parseDomainMap(await runtime(`show map ${path}`, signal));
   const change = async (
@@ -95,10 +97,7 @@ export function domainMapCommands(path: string, live: DomainMapEntries, desired:
 /** Parses the output of `show map`, which has one `<pointer> <key> <value>` per line. */
 export function parseDomainMap(response: string): Map<string, string> {
   const entries = new Map<string, string>();
-  for (const line of response.split('\n')) {
-    const [, key, value] = line.trim().split(/\s+/);
-    if (key !== undefined && value !== undefined) entries.set(key, value);
-  }
+  for (const [, key = '', value = ''] of response.matchAll(/^ *\S+ +(\S+) +(\S+)/gm)) entries.set(key, value);
   return entries;
 }
 

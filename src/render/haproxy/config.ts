@@ -89,17 +89,18 @@ export interface HaproxyInput {
 export function renderHaproxy(input: HaproxyInput): string {
   const settings = input.settings ?? haproxyDefaults;
   const { part = (app: HaproxyApp) => renderHaproxyApp(app, input.node, settings) } = input;
+  const apps = input.apps
+    .toSorted((a, b) => compareCodeUnits(a.name, b.name))
+    .filter((app) => affectsHaproxyConfig(app, part(app)));
   const parts = [
-    ...input.apps.toSorted((a, b) => compareCodeUnits(a.name, b.name)).map(part),
+    ...apps.map(part),
     ...(input.swarm ?? [])
       .toSorted((a, b) => compareCodeUnits(a.key, b.key))
       .map((key) => renderHaproxySwarm(key, settings)),
   ].filter(hasContent);
   const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
-  const hasWildcards = [...input.apps, ...(input.swarm ?? [])].some(({ domains }) =>
-    domains.some(isWildcardHost),
-  );
-  const balanced = [...input.apps, ...entryNodesOf(input.apps).values()]
+  const hasWildcards = [...apps, ...(input.swarm ?? [])].some(({ domains }) => domains.some(isWildcardHost));
+  const balanced = [...apps, ...entryNodesOf(apps).values()]
     .filter(({ balance }) => balance)
     .toSorted((a, b) => compareCodeUnits(a.name, b.name));
   return [
@@ -118,7 +119,7 @@ export function renderHaproxy(input: HaproxyInput): string {
       balanced,
       hasWildcards,
     ),
-    ...(input.apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
+    ...(apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
     ...tunnelSections(settings),
     ...new Set(parts.flatMap(({ channels = [] }) => channels.map(({ text }) => text))),
     ...members.flatMap((member) => nodeSections(member, input.node, settings)),
@@ -128,7 +129,10 @@ export function renderHaproxy(input: HaproxyInput): string {
   ].join('\n');
 }
 
-/** Most apps have only domains, which are in the map. */
+/** Returns false if `renderHaproxy` ignores the app. Most apps have only domains, which are in the map. */
+export const affectsHaproxyConfig = (app: HaproxyApp, parts: HaproxyParts): boolean =>
+  hasContent(parts) || Boolean(app.balance ?? app.sharedHosts) || app.domains.some(isWildcardHost);
+
 const hasContent = ({ httpRules, httpsRules, sections, channels = [] }: HaproxyParts): boolean =>
   httpRules.length + httpsRules.length + sections.length + channels.length > 0;
 

@@ -83,24 +83,18 @@ export function hostsOfDomains(owner: string, domains: readonly string[]): strin
  * @param input.held the `owners` of the map that is currently live
  * @throws CoveyError `invalid`, naming the app whose domains are not valid
  */
-export function renderDomainMap<App extends RoutedApp>(input: {
-  apps: readonly App[];
+export function renderDomainMap(input: {
+  apps: readonly RoutedApp[];
   swarm?: readonly RoutedSwarm[];
   held?: ReadonlyMap<string, string>;
-  /**
-   * Returns the hosts of an app's domains. Default: `hostsOfDomains`. A caller can pass a cached
-   * version.
-   */
-  hosts?: (app: App) => readonly string[];
 }): DomainMap {
-  const { hosts = ({ name, domains }) => hostsOfDomains(name, domains) } = input;
   const map = new Map<string, string>();
   const owners = new Map<string, string>();
-  const apps = new Map<string, App>();
+  const apps = new Map<string, RoutedApp>();
   /** Shared hosts whose apps are not all balanced over the same nodes. */
   const onMasterOnly = new Set<string>();
   for (const app of input.apps.toSorted((a, b) => compareCodeUnits(a.name, b.name))) {
-    for (const host of hosts(app)) {
+    for (const host of hostsOfDomains(app.name, app.domains)) {
       const other = apps.get(host);
       if (other?.master === app.master && nodesOf(other, host) !== nodesOf(app, host)) onMasterOnly.add(host);
       const owner = other === undefined || input.held?.get(host) === app.name ? app : other;
