@@ -50,12 +50,14 @@ ENV IN_COVEY_IMAGE=1
 # Fill the compile cache at build time instead of at every start. Exit status 78 means that the
 # modules were loaded and the settings file is missing.
 ENV NODE_COMPILE_CACHE=/app/.compiled
-RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 --no-sparkplug --expose-gc dist/peer.js; [ $? -eq 78 ]
+RUN COVEY_CONFIG=/nowhere node --max-semi-space-size=1 --heap-growing-percent=100 --no-sparkplug --expose-gc \
+  dist/peer.js; [ $? -eq 78 ]
 # bench/README.md has the measurements behind these options.
 # jemalloc returns free memory to the system, whereas glibc keeps most of what a busy period needed.
 # Volume data passes through short-lived buffers, which a small young generation frees early.
+# Without --heap-growing-percent, V8 starts a full collection after every few MiB of garbage.
 # --no-sparkplug turns off V8's baseline compiler, whose code is never freed.
 # --expose-gc lets an idle peer shrink its heap (src/peer/idle-gc.ts).
 ENTRYPOINT ["tini", "--", "env", "LD_PRELOAD=libjemalloc.so.2", \
   "MALLOC_CONF=narenas:1,tcache:false,background_thread:true,thp:never,lg_extent_max_active_fit:20", \
-  "node", "--max-semi-space-size=1", "--no-sparkplug", "--expose-gc", "dist/peer.js"]
+  "node", "--max-semi-space-size=1", "--heap-growing-percent=100", "--no-sparkplug", "--expose-gc", "dist/peer.js"]

@@ -1,7 +1,12 @@
 import { aptInstall } from '../lab/host/apt.ts';
 
 /** The Node.js options of the Dockerfile. */
-export const PEER_NODE_OPTIONS = ['--max-semi-space-size=1', '--no-sparkplug', '--expose-gc'];
+export const PEER_NODE_OPTIONS = [
+  '--max-semi-space-size=1',
+  '--heap-growing-percent=100',
+  '--no-sparkplug',
+  '--expose-gc',
+];
 
 /** The variables with which the Dockerfile selects the memory allocator. They need `installAllocator`. */
 export const ALLOCATOR_ENV = {

@@ -2,21 +2,23 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 // Buffers are outside the heap, so they do not fill the young generation, but V8 counts them against
-// the limit of the old one. That limit is often only 10 MiB above the heap's size. A transfer would
-// therefore start a full collection every few MiB, which costs more CPU time than the transfer itself.
+// the limit of the old one. A transfer would therefore start a full collection every few
+// chunks, which costs more CPU time than the transfer itself.
 
 /** A chunk is copied up to four times, so this leaves up to 16 MiB of garbage. */
 export const COLLECTION_INTERVAL_BYTES = 4 * 1024 * 1024;
 
-/** The time after the last collection at which V8 chooses its own limit again. */
+/** The time after the last collection at which the usual limit applies again. */
 export const RAISED_LIMIT_DURATION_MS = 5_000;
 
+/** The same as in the Dockerfile. */
+const USUAL_GROWTH_PERCENT = 100;
 const RAISED_GROWTH_PERCENT = 200;
 
 /** The controls of V8's garbage collector. Tests replace them. */
 interface GarbageCollector {
   collectYoungGeneration(): void;
-  /** Sets how much the heap may grow after each later full collection. With 0, V8 decides. */
+  /** Sets how much the heap may grow after each later full collection. */
   setGrowthPercent(percent: number): void;
 }
 
@@ -45,7 +47,7 @@ export function createTransferGc(collector = v8Collector): (bytes: number) => vo
   let timer: NodeJS.Timeout | undefined;
   function restoreLimit(): void {
     timer = undefined;
-    collector.setGrowthPercent(0);
+    collector.setGrowthPercent(USUAL_GROWTH_PERCENT);
   }
   return (bytes) => {
     uncollectedBytes += bytes;

@@ -55,8 +55,8 @@ export function createIdleCollector(
 }
 
 /**
- * Keeps the heap of an idle peer small, until the signal aborts. V8 alone lets garbage grow to a
- * multiple of the live data, and its options for a smaller heap make transfers several times slower.
+ * Keeps the heap of an idle peer small, until the signal aborts. A busy peer lets its heap grow to
+ * twice the live data, because a lower limit makes route changes and transfers several times slower.
  */
 export async function collectGarbageWhileIdle(
   view: () => ClusterView | undefined,

@@ -36,7 +36,7 @@ it('the limit of the heap is raised only while a transfer runs', () => {
   expect(setGrowthPercent.mock.calls).toEqual([[200]]);
   vi.advanceTimersByTime(1);
   count(COLLECTION_INTERVAL_BYTES);
-  expect(setGrowthPercent.mock.calls).toEqual([[200], [0], [200]]);
+  expect(setGrowthPercent.mock.calls).toEqual([[200], [100], [200]]);
 });
 
 it('Node.js accepts the options and provides the collector without command-line options', async () => {
