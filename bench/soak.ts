@@ -22,7 +22,7 @@ import {
   STORE,
 } from './replication/lab-apps.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
-import { sampleCluster, startCountingConnections } from './soak/sample.ts';
+import { type SoakSample, sampleCluster, startCountingConnections } from './soak/sample.ts';
 import { idleVolumesTable, releasedMemoryTable, SOAK_WINDOWS, soakTable } from './soak/tables.ts';
 
 const { values } = parseArgs({
@@ -44,6 +44,10 @@ parseRetention(values.retention);
 
 const SAMPLES_PER_MINUTE = 2;
 
+/** An idle peer collects its garbage this often, so a single reading depends on its moment. */
+const MEMORY_PERIOD_MS = 2 * MINUTE_MS;
+const MEMORY_SAMPLES = 8;
+
 interface SoakApp {
   /** Returns the app with a compose file that differs for each release. */
   ofRelease(release: number): ReplicatedApp;
@@ -58,7 +62,7 @@ try {
   await startCountingConnections(cleanup);
   cleanup.add(() => deployedApps.run());
   await pause(MINUTE_MS, undefined, { signal }); // A new peer releases the memory that its start needed.
-  const fresh = await sampleCluster(signal);
+  const fresh = await sampleMemory();
   const deployed: SoakApp[] = [];
   for (let index = 0; index < apps; index++) deployed.push(await deploy(`${index}`, '1m', index % 2 === 0));
   deployed.push(await deploy('fast', '5s', values.up));
@@ -70,10 +74,11 @@ try {
   if (idleSeconds > 0) await checkIdleVolumes();
   for (const app of deployed) await startWriting(app);
   await soak(deployed);
-  const busy = await sampleCluster(signal);
+  const busy = [await sampleCluster(signal)];
   await deployedApps.run();
-  await pause(quietMinutes * MINUTE_MS, undefined, { signal }); // the period that is measured
-  printLine(`\n${releasedMemoryTable({ fresh, busy, quiet: await sampleCluster(signal) }, quietMinutes)}`);
+  const quietMs = Math.max(0, quietMinutes * MINUTE_MS - MEMORY_PERIOD_MS);
+  await pause(quietMs, undefined, { signal }); // the period that is measured
+  printLine(`\n${releasedMemoryTable({ fresh, busy, quiet: await sampleMemory() }, quietMinutes)}`);
 } finally {
   await cleanup.run();
 }
@@ -101,6 +106,17 @@ async function deploy(suffix: string, interval: string, hasSets: boolean): Promi
   const project = await deployReplicatedApp(ofRelease(0), deployedApps, signal);
   printLine(`deployed ${name}`);
   return { ofRelease, container: `${project}-writer-1` };
+}
+
+async function sampleMemory(): Promise<SoakSample[]> {
+  const startedAt = Date.now();
+  const samples = [];
+  for (let index = 1; index <= MEMORY_SAMPLES; index++) {
+    const at = startedAt + (index * MEMORY_PERIOD_MS) / MEMORY_SAMPLES;
+    await pause(Math.max(0, at - Date.now()), undefined, { signal });
+    samples.push(await sampleCluster(signal));
+  }
+  return samples;
 }
 
 async function startWriting({ container }: SoakApp): Promise<void> {

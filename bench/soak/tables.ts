@@ -120,15 +120,16 @@ export function idleVolumesTable(before: SoakSample, after: SoakSample): string 
 
 const MAX_MEMORY_RATIO = 1.2;
 
-/** Returns each peer's memory when new, under load, and some minutes after the apps were removed. */
+/** Returns each peer's median memory when new, under load, and some minutes after the apps were removed. */
 export function releasedMemoryTable(
-  { fresh, busy, quiet }: Record<'fresh' | 'busy' | 'quiet', SoakSample>,
+  { fresh, busy, quiet }: Record<'fresh' | 'busy' | 'quiet', Samples>,
   quietMinutes: number,
 ): string {
   const rows = (['master', 'slave', 'control'] as const).map((node) => {
-    const ratio = quiet[node].memoryKib / fresh[node].memoryKib;
-    const sizes = [fresh, busy, quiet].map((sample) => (sample[node].memoryKib / 1024).toFixed(0));
-    const isSameProcess = quiet[node].peerPid === fresh[node].peerPid;
+    const mibOf = (samples: Samples) => median(samples.map((sample) => sample[node].memoryKib)) / 1024;
+    const ratio = mibOf(quiet) / mibOf(fresh);
+    const sizes = [fresh, busy, quiet].map((samples) => mibOf(samples).toFixed(0));
+    const isSameProcess = quiet.at(-1)?.[node].peerPid === fresh[0]?.[node].peerPid;
     return [node, ...sizes, ratio.toFixed(2), verdict(isSameProcess && ratio <= MAX_MEMORY_RATIO)];
   });
   const after = `After ${quietMinutes} quiet minutes`;
