@@ -30,11 +30,13 @@ export async function writeKeptMounts(
   await writeIfChanged(posix.join(dir, KEPT_MOUNTS_FILE), text, { sync: true });
 }
 
+const keptMountsSchema = z.record(z.string(), z.string());
+
 /** Returns the entries whose directory still exists. The other services use `dir` itself. */
 export async function readKeptMounts(dir: string): Promise<KeptMounts> {
   const text = (await readIfExists(posix.join(dir, KEPT_MOUNTS_FILE))) ?? '{}';
   const found = new Map<string, string>();
-  for (const [service, name] of Object.entries(readJson(text, z.record(z.string(), z.string())) ?? {})) {
+  for (const [service, name] of Object.entries(readJson(text, keptMountsSchema) ?? {})) {
     const earlier = posix.join(posix.dirname(dir), name);
     if (isSiblingRelease(dir, name) && (await isPinnedRelease(earlier))) found.set(service, earlier);
   }

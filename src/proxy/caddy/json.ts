@@ -16,14 +16,15 @@ export function serializeCaddyConfig(config: CaddyConfig): string {
   if (apps?.http === undefined) return JSON.stringify(config);
   const servers = Object.entries(apps.http.servers).map(([name, server]): [string, string] => {
     const named: Record<string, unknown> = { ...server.named_routes };
+    const pooled = new Set<string>();
     const texts = server.routes.map((route) => {
-      const { text, names } = serializeRoute(route);
+      const { text, names, pools } = serializeRoute(route);
+      for (const pool of pools) pooled.add(pool.route);
       // There are few distinct named routes, so rebuild them for the first route that uses them.
       if (names.some((each) => !Object.hasOwn(named, each)))
         Object.assign(named, extractNamedRoutes(route).named);
       return text;
     });
-    const pooled = new Set(server.routes.flatMap(connectionPoolsOf).map(({ route }) => route));
     if (server.routes.includes(entryRoute)) Object.assign(named, namedClosingRoute(pooled));
     return [name, serializeObject({ ...server, named_routes: named }, { routes: `[${texts.join()}]` })];
   });

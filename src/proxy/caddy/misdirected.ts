@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { memoizeByObject } from '../../lib/memoize.ts';
 import { isUnderWildcard } from '../../render/wildcards.ts';
 
 /** The fields of a Caddy server that this module uses. */
@@ -8,14 +9,14 @@ interface Server {
 }
 
 /** Returns a site's hosts, and whether the site handles every request for them. */
-function hostsOf(route: { readonly match?: unknown; readonly terminal?: unknown }) {
+const hostsOf = memoizeByObject((route: { readonly match?: unknown; readonly terminal?: unknown }) => {
   const match: readonly { readonly host?: unknown }[] = Array.isArray(route.match) ? route.match : [];
   const hosts = match.map(({ host }) => host);
   return {
     hosts: hosts.every((all) => Array.isArray(all)) ? hosts.flat() : [],
     handlesAll: route.terminal === true && match.every((each) => Object.keys(each).join() === 'host'),
   };
-}
+});
 
 /** A server's TLS connection policies, by SNI host. */
 const policies = z.array(
@@ -42,7 +43,7 @@ export function withMisdirectedRoutes(server: Server): { routes: object[]; stric
   // This route comes last. A request that its host's site does not handle gets an empty page, as
   // Caddy does by default. List only those hosts, because every load would have to parse a list of
   // all hosts.
-  const partlyHandled = new Set(served.flatMap(({ hosts, handlesAll }) => (handlesAll ? [] : hosts)));
+  const partlyHandled = new Set(served.filter(({ handlesAll }) => !handlesAll).flatMap(({ hosts }) => hosts));
   const unknown =
     partlyHandled.size === 0
       ? misdirected

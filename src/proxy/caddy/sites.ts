@@ -222,12 +222,12 @@ function unwrapped(route: unknown): unknown[] {
 const serversOf = ({ apps }: CaddyConfig): Server[] => Object.values(apps?.http?.servers ?? {});
 
 /** Returns the hosts of a route that matches only by host, or undefined for any other route. */
-function hostsOf(route: object): readonly string[] | undefined {
+const hostsOf = memoizeByObject((route: object): readonly string[] | undefined => {
   const { match } = asObject(route);
   if (!Array.isArray(match) || match.length !== 1) return undefined;
   for (const key in match[0]) if (key !== 'host') return undefined;
   return 'host' in match[0] ? anyHosts(route) : undefined;
-}
+});
 
 const anyHosts = memoizeByObject((route: object): readonly string[] =>
   objectsIn(asObject(route).match).flatMap(({ host }) => stringsIn(host).map((one) => one.toLowerCase())),
