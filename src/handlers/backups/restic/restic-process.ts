@@ -78,6 +78,9 @@ const NOT_SECRET = ['AWS_DEFAULT_REGION', 'RESTIC_CACERT'];
 const RETRY = / returned error, retrying after \S+: /;
 const RECOVERED = /operation successful after \d+ retries/;
 
+/** Restic has given up on an upload. Version 0.18 then often deadlocks instead of exiting. */
+const FAILED_UPLOAD = /^Save\(<data\/\w+>\) failed: /;
+
 /** Go stack traces, and restic's response to SIGTERM. */
 const NOISE =
   /^(\t|(github\.com|golang\.org)\/\S+$|(main|runtime)\.\S+$)|signal \w+ received|context canceled/;
@@ -179,12 +182,13 @@ export function createResticProcess({ workDir, ssh }: ResticProcessDeps): Restic
         return;
       }
       lines = [...lines, ...messagesIn(line)].slice(-MAX_STDERR_LINES);
-      if (!RETRY.test(line)) return;
-      retries += 1;
-      isStopped =
-        retries === maxRetries ||
-        isPermanentResticError(line, url) ||
-        (failOnLockError === true && isResticLockFailure(line));
+      if (RETRY.test(line)) {
+        retries += 1;
+        isStopped =
+          retries === maxRetries ||
+          isPermanentResticError(line, url) ||
+          (failOnLockError === true && isResticLockFailure(line));
+      } else isStopped = FAILED_UPLOAD.test(line);
       if (isStopped) child.kill();
     });
 

@@ -174,6 +174,23 @@ describe('restic errors', () => {
     await restic().forget(repository, [id], signal);
   });
 
+  it('reports a failed upload after which restic hangs', async () => {
+    const bin = join(directory, `bin${count}`);
+    await mkdir(bin);
+    // The real restic hangs only in some runs, so this script replaces it.
+    const failure = 'Save(<data/4fad6a7600>) failed: write 4fad6a7600-tmp: no space left on device';
+    await writeFile(join(bin, 'restic'), `#!/bin/sh\necho '${failure}' >&2\nexec sleep 600\n`, {
+      mode: 0o755,
+    });
+    // Credentials are passed as environment variables.
+    const credentials = { PATH: `${bin}:${process.env.PATH}` };
+    const repository = repositoryAt(join(directory, `repo${count}`), { credentials });
+
+    const saved = restic().save(repository, saveInput(), { signal: AbortSignal.timeout(15_000) });
+
+    await expect(saved).rejects.toThrow(`The backup store ${repository.url} is full.`);
+  });
+
   it('reports a full store in a backup, and a full target in a restore', async () => {
     const targetDir = join(directory, `small${count}`);
     await mkdir(targetDir);
