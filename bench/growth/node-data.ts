@@ -35,16 +35,14 @@ export async function fillStore(
   cleanup.add(() => run(['umount', '--lazy', store]));
   await mkdir(join(store, 'snapshots'));
   await run(['btrfs', 'subvolume', 'create', source]);
-  const pathOf = (at: number) =>
-    join(
-      store,
-      'snapshots',
-      formatSnapshotName(`${apps[at % apps.length]?.name}_data`, Date.now() * 1000 - at),
-    );
+  const pathOf = (at: number, now: number) =>
+    join(store, 'snapshots', formatSnapshotName(`${apps[at % apps.length]?.name}_data`, now * 1000 - at));
   const snapshot = ['btrfs', '-q', 'subvolume', 'snapshot', '-r', source];
-  const input = Array.from({ length: count }, (_, at) => pathOf(at)).join('\0');
+  // With a separate reading of the clock for each, two snapshots could get the same name.
+  const startedAt = Date.now();
+  const input = Array.from({ length: count }, (_, at) => pathOf(at, startedAt)).join('\0');
   await run(['xargs', '-0', '-n', '1', '-P', '4', ...snapshot], { input, signal });
-  return () => run([...snapshot, pathOf(0)]);
+  return () => run([...snapshot, pathOf(0, Date.now())]);
 }
 
 /** Writes the release of each app, as its slave stores it. They share one image. */
