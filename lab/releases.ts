@@ -18,7 +18,7 @@ export const RELEASES = {
   '0.1.0': '9fcb087',
   '0.2.0': '0409e8bf',
   '0.3.0': 'db2a3bb8',
-  '0.4.0': '298f471c',
+  '0.4.0': '674b2ce2',
 } as const;
 
 /** Removes all machines with their disks. The next `up` creates an empty cluster. */
