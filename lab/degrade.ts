@@ -1,0 +1,62 @@
+// The conditions of a degraded server. Each function returns when its condition has ended. The
+// condition runs in a container beside the machine, which reverts it even if the caller dies.
+import { readFile } from 'node:fs/promises';
+import { nestingOptions } from './containers.ts';
+import { addressOf, containersLabelled, docker } from './docker.ts';
+import { mustExist } from './machines.ts';
+import { images, label, names } from './settings.ts';
+
+const readScript = (name: string) => readFile(new URL(`degrade/${name}`, import.meta.url), 'utf8');
+
+/** Runs a condition of `degrade/condition.sh` on a machine, and returns its output. */
+async function applyCondition(node: string, ms: number, name: string, ...args: string[]): Promise<string> {
+  const machine = `container:${await mustExist(node)}`;
+  return docker([
+    ...['run', '--rm', '--label', `${label}=condition`, ...nestingOptions()],
+    ...['--network', machine, '--pid', machine],
+    ...['--cgroupns', 'host', '--volume', '/sys/fs/cgroup:/sys/fs/cgroup:rw'],
+    ...['--entrypoint', 'sh', images.machine, '-c', await readScript('condition.sh'), 'sh'],
+    ...[name, `${ms / 1_000}`, ...args],
+  ]);
+}
+
+/**
+ * Stops all processes of a machine, as a provider does to migrate a VM. Its kernel still accepts
+ * connections and data, unless `isSilent` is set. Containers that were frozen before stay frozen.
+ * `lab.exec` fails on a paused machine.
+ */
+export async function pauseMachine(
+  node: string,
+  ms: number,
+  options: { isSilent?: boolean } = {},
+): Promise<void> {
+  await applyCondition(node, ms, options.isSilent ? 'pause_silently' : 'pause');
+}
+
+/** Limits a machine to half a core, for which eight busy loops compete like containers. */
+export async function starveCpu(node: string, ms: number): Promise<void> {
+  await applyCondition(node, ms, 'starve_cpu');
+}
+
+/**
+ * Limits a machine's memory, and repeatedly fills it until the OOM killer acts. Returns the number
+ * of times that the filling process was killed.
+ */
+export async function exhaustMemory(node: string, ms: number): Promise<number> {
+  const output = await applyCondition(node, ms, 'exhaust_memory');
+  return output.split('\n').filter((line) => line === 'killed').length;
+}
+
+/** Blocks all writes to a machine's volume store. */
+export async function stallDisk(node: string, ms: number): Promise<void> {
+  await applyCondition(node, ms, 'stall_disk');
+}
+
+/** Gives all machines a round trip of 30 to 50 ms to each other, and drops 1% of those packets. */
+export async function degradeNetwork(ms: number): Promise<void> {
+  const machines = await containersLabelled(`${label}=machine`);
+  const addresses = (await Promise.all(machines.map(addressOf))).join(',');
+  const script = await readScript('delay.pl');
+  const nodes = machines.map((machine) => machine.replace(names.machine(''), ''));
+  await Promise.all(nodes.map((node) => applyCondition(node, ms, 'delay_packets', addresses, script)));
+}

@@ -1,0 +1,133 @@
+# Degrades a lab machine for some seconds: condition.sh FUNCTION SECONDS [ARGUMENT...]
+# It shares the machine's network and process IDs, but not its cgroup, so the condition does not slow it.
+set -eu
+. /usr/local/lib/covey-lab/lib.sh
+condition=$1
+seconds=$2
+shift 2
+
+reverts=''
+# on_exit COMMAND: runs the command when this script exits, before those that were added earlier.
+on_exit() { reverts="$1 || status=1; $reverts"; }
+trap 'status=$?; trap "" INT TERM; eval "$reverts"; exit $status' EXIT
+trap 'exit 1' INT TERM
+
+# Unlike a plain sleep, this does not delay the traps.
+wait_for_end() {
+  sleep "$seconds" &
+  wait $!
+}
+
+is_v2() { [ -e /sys/fs/cgroup/cgroup.controllers ]; }
+
+# cgroup_of CONTROLLER: prints the directory of the machine's cgroup.
+cgroup_of() {
+  if is_v2; then
+    echo "/sys/fs/cgroup$(sed 's/^0:://; s,/machine$,,' /proc/1/cgroup)"
+  else
+    echo "/sys/fs/cgroup/$1$(sed -nE "s/^[0-9]+:([a-z]+,)*$1(,[a-z]+)*://p" /proc/1/cgroup)"
+  fi
+}
+
+# override FILE VALUE: changes a cgroup's setting until the exit.
+override() {
+  on_exit "echo '$(cat "$1")' > $1"
+  echo "$2" > "$1"
+}
+
+# add_rule CHAIN MATCH...: adds a rule until the exit, to the table that the nested engine does not use.
+add_rule() {
+  iptables -w -t mangle -I "$@"
+  on_exit "iptables -w -t mangle -D $*"
+}
+
+# create_cgroup DIRECTORY: creates a cgroup, which is removed at the exit with its processes.
+create_cgroup() {
+  mkdir "$1"
+  on_exit "remove_cgroup $1"
+}
+
+remove_cgroup() {
+  until rmdir "$1" 2> /dev/null; do
+    # A process may have exited since the list was read.
+    xargs -r kill -KILL < "$1/cgroup.procs" 2> /dev/null || true
+    sleep 0.05
+  done
+}
+
+# run_in CGROUP COMMAND...
+run_in() { sh -c 'echo $$ > "$0/cgroup.procs" && exec "$@"' "$@"; }
+
+# Only the machine's own cgroup is written, so the nested ones keep their state.
+pause() {
+  if is_v2; then
+    override "$(cgroup_of freezer)/cgroup.freeze" 1
+  else
+    override "$(cgroup_of freezer)/freezer.state" FROZEN
+  fi
+  wait_for_end
+}
+
+pause_silently() {
+  prepare_iptables
+  add_rule PREROUTING -i eth0 -j DROP
+  add_rule POSTROUTING -o eth0 -j DROP
+  pause
+}
+
+starve_cpu() {
+  cgroup=$(cgroup_of cpu)
+  if is_v2; then
+    override "$cgroup/cpu.max" '50000 100000'
+  else
+    override "$cgroup/cpu.cfs_quota_us" 50000
+  fi
+  for number in 1 2 3 4 5 6 7 8; do
+    create_cgroup "$cgroup/nested/busy-$$-$number"
+    run_in "$cgroup/nested/busy-$$-$number" perl -e 'alarm 1 + shift; 1 while 1' "$seconds" 2> /dev/null &
+  done
+  wait_for_end
+}
+
+# The limit leaves 512 MiB, so that the filling process is the largest one. It takes the last part
+# slowly, which leaves the machine without a page cache for a while.
+exhaust_memory() {
+  cgroup=$(cgroup_of memory)
+  used=$(awk '/^(total_rss|total_shmem|anon|kernel) / { sum += $2 } END { printf "%.0f", sum }' "$cgroup/memory.stat")
+  limit=$((used + 512 * 1024 * 1024))
+  if is_v2; then
+    override "$cgroup/memory.max" $limit
+  else
+    override "$cgroup/memory.limit_in_bytes" $((limit + $(cat "$cgroup/memory.kmem.usage_in_bytes")))
+  fi
+  create_cgroup "$cgroup/nested/filler-$$"
+  fill='alarm shift;
+    for my $step (1 .. 256) {
+      vec($blocks[$step], 8 * 1024 * 1024 - 1, 8) = 1;
+      select undef, undef, undef, 0.2 if $step > 48;
+    }
+    sleep'
+  end=$(($(date +%s) + ${seconds%.*}))
+  while left=$((end - $(date +%s))) && [ $left -gt 0 ]; do
+    run_in "$cgroup/nested/filler-$$" perl -e "$fill" $left 2> /dev/null &
+    wait $! || [ $? != 137 ] || echo killed
+  done
+}
+
+stall_disk() {
+  store=/proc/1/root/var/lib/buttervolume
+  fsfreeze --freeze $store
+  on_exit "fsfreeze --unfreeze $store"
+  wait_for_end
+}
+
+# delay_packets ADDRESSES SCRIPT: SCRIPT is the text of delay.pl.
+delay_packets() {
+  prepare_iptables
+  # Packets pass the rule while no program reads the queue.
+  add_rule POSTROUTING -o eth0 -d "$1" -j NFQUEUE --queue-num 0 --queue-bypass
+  perl -e "$2" "$seconds" &
+  wait $!
+}
+
+"$condition" "$@"
