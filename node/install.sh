@@ -488,13 +488,19 @@ DPkg::Post-Invoke { "systemctl start --no-block covey-os-updates.service 2> /dev
 END
 }
 
-# Installs the units for the lease's watchdog, a graceful shutdown and the count of security updates.
+# Installs the units for the lease's watchdog, the priorities, a graceful shutdown and the count of security updates.
 units() {
-  for each in lifecycle os-updates watchdog; do write /usr/local/sbin/covey-$each 755 < "$here/$each"; done
+  for each in lifecycle os-updates priorities watchdog; do write /usr/local/sbin/covey-$each 755 < "$here/$each"; done
   [ ! -e /usr/local/sbin/covey-firewall ] || write /usr/local/sbin/covey-firewall 755 < "$here/firewall"
   if [ ! -d /run/systemd/system ]; then
-    # A second watchdog exits at once. A running one restarts itself if its file has changed.
-    setsid --fork /usr/local/sbin/covey-watchdog >> /var/log/covey-watchdog.log 2>&1 < /dev/null
+    # A second instance exits at once. A running one restarts itself if its file has changed.
+    for each in watchdog priorities; do
+      (
+        # This exempts the program from the OOM killer, which not every host allows.
+        echo -1000 2> /dev/null > /proc/self/oom_score_adj || true
+        setsid --fork /usr/local/sbin/covey-$each >> /var/log/covey-$each.log 2>&1 < /dev/null
+      )
+    done
     return 0
   fi
   for each in "$here"/systemd/*; do write "/etc/systemd/system/${each##*/}" 644 < "$each"; done
@@ -502,7 +508,7 @@ units() {
   write /etc/systemd/system/docker.service.d/covey.conf 644 < "$here/docker-stop.conf"
   # This also makes systemd order the store's new line in /etc/fstab.
   systemctl daemon-reload
-  systemctl enable --quiet --now covey-watchdog.service covey-lifecycle.service covey-os-updates.timer
+  systemctl enable --quiet --now covey-watchdog.service covey-priorities.service covey-lifecycle.service covey-os-updates.timer
 }
 
 # Starts Docker if needed. The package normally does that, but not on a machine without an init

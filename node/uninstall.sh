@@ -76,7 +76,7 @@ remove_docker_objects() {
 
 remove_units() {
   [ -d /run/systemd/system ] || return 0
-  for unit in covey-watchdog.service covey-lifecycle.service covey-os-updates.timer covey-os-updates.service; do
+  for unit in covey-watchdog.service covey-priorities.service covey-lifecycle.service covey-os-updates.timer covey-os-updates.service; do
     [ -e /etc/systemd/system/$unit ] || continue
     systemctl disable --quiet --now $unit
     rm -rf /etc/systemd/system/$unit /etc/systemd/system/$unit.d
@@ -143,6 +143,7 @@ remove_files() {
   ! cmp -s /srv/index.html /opt/covey/node/maintenance.html || rm /srv/index.html
   if [ -e /opt/covey/.made-of ]; then rm -rf /opt/covey; elif [ -d /opt/covey ]; then say 'Kept the clone in /opt/covey'; fi
   rm -f /usr/local/bin/covey /usr/local/sbin/covey-guard /usr/local/sbin/covey-lifecycle /usr/local/sbin/covey-os-updates \
+    /usr/local/sbin/covey-priorities /var/log/covey-priorities.log \
     /usr/local/sbin/covey-watchdog /var/log/covey-watchdog.log /etc/molly-guard/run.d/20-covey /etc/docker/plugins/anybox/buttervolume:latest.json \
     /run/docker/plugins/anybox/buttervolume:latest.sock /var/log/covey-install.log /var/log/covey-update.log
   rm -rf --one-file-system /opt/covey.new /var/lib/covey /var/cache/covey /var/cache/covey-apt /run/covey /run/covey-secrets
