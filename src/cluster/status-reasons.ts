@@ -64,6 +64,7 @@ export const STATUS_REASONS = {
   'replica-missing': error('replica'),
   'unprotected-writes': error('data'),
   'failover-blocked': error('failover'),
+  'failover-waiting': error('failover'),
   'failover-no-capacity': error('failover'),
   'failover-test-failed': error('failover'),
   'automation-denied': error('follow'),

@@ -6,6 +6,7 @@
 use strict;
 
 my ($SYNC, $TREE_SEARCH_V2, $INO_LOOKUP) = (0x9408, 0xc0709411, 0xd0009412);
+my ($WAIT_SYNC, $FS_INFO) = (0x40089416, 0x8400941f);
 my ($SNAP_CREATE_V2, $SUBVOL_RDONLY) = (0x50009417, 2);
 my ($GETFLAGS, $NOCOW) = (0x80086601, 0x00800000);
 my ($ROOT_TREE, $TOP_LEVEL, $ROOT_INODE, $ROOT_ITEM, $ROOT_BACKREF, $ROOT_REF) = (1, 5, 256, 132, 144, 156);
@@ -104,6 +105,17 @@ my %operations = (
     return;
   },
   sync => sub { ioctl $_[0], $SYNC, 0 or fail; return },
+  filesystem => sub {
+    my $args = pack 'x1024';
+    ioctl $_[0], $FS_INFO, $args or fail;
+    return uuid unpack 'x16 a16', $args;
+  },
+  # The kernel acquires write access before it finds that the name is missing.
+  probe => sub {
+    rmdir '/proc/self/fd/' . fileno($_[0]) . '/.covey-missing' or $!{ENOENT} or fail;
+    ioctl $_[0], $WAIT_SYNC, 0 or fail;
+    return;
+  },
 );
 
 $| = 1;

@@ -44,19 +44,30 @@ interface IoctlResults {
   /** Creates a snapshot in the directory. Takes its name, the source's path, and 1 for read-only. */
   snapshot: never;
   sync: never;
+  /** The UUID of the file system. */
+  filesystem: string;
+  /** Waits for write access and for the running commit, as a write would. It causes no disk I/O. */
+  probe: never;
 }
 
 const PROGRAM = fileURLToPath(new URL('./btrfs-ioctl.pl', import.meta.url));
 
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
 const queries = createCoprocess('perl', [PROGRAM]);
 /** These can take seconds, and must not delay the queries or each other. */
 const changes = createCoprocessPool('perl', [PROGRAM]);
+/** A process that hangs in the kernel cannot be killed, so a timeout would only add more of them. */
+const probes = createCoprocess('perl', [PROGRAM], LONGEST_TIMER_MS);
 const CHANGE_LABELS: Partial<Record<keyof IoctlResults, string>> = {
   snapshot: 'Creating a snapshot in',
   sync: 'Syncing',
 };
 
-/** Errors: `not-found` if the directory does not exist, `failed`, and those of `Coprocess`. */
+/**
+ * Errors: `not-found` if the directory does not exist, `failed`, and those of `Coprocess`. If a system
+ * call has failed, the error's cause has its `code`, such as `EROFS`.
+ */
 export async function btrfsIoctl<Operation extends keyof IoctlResults>(
   operation: Operation,
   directory: string,
@@ -68,9 +79,12 @@ export async function btrfsIoctl<Operation extends keyof IoctlResults>(
   );
   const change = CHANGE_LABELS[operation];
   const label = `${change ?? 'Reading the BTRFS metadata of'} ${directory}`;
-  const line = await (change ? changes : queries)([operation, ...words].join(' '), { label, signal });
+  const program = operation === 'probe' ? probes : change ? changes : queries;
+  const line = await program([operation, ...words].join(' '), { label, signal });
   const response: IoctlResults[Operation][] | { errno: number; message: string } = JSON.parse(line);
   if (Array.isArray(response)) return response;
-  const code = response.errno === constants.errno.ENOENT ? 'not-found' : 'failed';
-  throw new CoveyError(code, `${label} failed: ${response.message}.`);
+  const [code] = Object.entries(constants.errno).find(([, errno]) => errno === response.errno) ?? [];
+  const cause = Object.assign(new Error(response.message), { code });
+  const message = `${label} failed: ${response.message}.`;
+  throw new CoveyError(code === 'ENOENT' ? 'not-found' : 'failed', message, { cause });
 }

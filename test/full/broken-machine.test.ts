@@ -1,6 +1,7 @@
 // Miniflux with PostgreSQL on a machine that is up but broken. The tests run in order, on one app that
 // alternates between node1 and node2.
 import { expect, it, onTestFinished } from 'vitest';
+import { sleep } from '../../src/lib/sleep.ts';
 import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
 import { records } from '../e2e/consul-keys.ts';
 import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
@@ -13,13 +14,23 @@ import * as faults from './node-loss/machine-faults.ts';
 
 const APP = 'surviving';
 const MAX_OUTAGE_MS = 60_000;
+const SIGKILL_MASK = 1n << 8n;
 const reader = useDeployment('miniflux', APP);
 let site: Browser;
 
 const shell = (node: NodeName, script: string) => must(node, 'sh', '-c', script);
 const status = async () => JSON.parse((await covey('node3', 'status', '--json')).stdout);
-const runsDatabase = async (node: NodeName) =>
-  (await runOn(node, ['pgrep', '-x', 'postgres'])).exitCode === 0;
+/** A killed process may still hang in the kernel, with SIGKILL pending. It never runs again. */
+async function runsDatabase(node: NodeName): Promise<boolean> {
+  const { stdout } = await runOn(node, [
+    'sh',
+    '-c',
+    'for pid in $(pgrep -x postgres); do cat /proc/$pid/status; done',
+  ]);
+  const pending = [...stdout.matchAll(/^ShdPnd:\s*(\w+)/gm)].map(([, mask]) => BigInt(`0x${mask}`));
+  return pending.some((signals) => (signals & SIGKILL_MASK) === 0n);
+}
+
 /** This queries the database, and needs no session, which a failover may lose. */
 const read = async () =>
   bodyOf(await site.ask('node3', '/healthcheck', { signal: AbortSignal.timeout(3_000) }));
@@ -120,7 +131,35 @@ async function expectFailover(title: string, fault: (node: NodeName) => Promise<
   return master;
 }
 
+it.each([
+  ['the store stalls', 10, faults.hangStore, faults.resumeStore],
+  ['Docker stalls', 20, faults.hangDocker, faults.resumeProcesses],
+])('restarts nothing if %s for %i s', async (title, seconds, stall, resume) => {
+  const { master } = await protect();
+  const before = await reader.containers();
+  await reader.expectNoFailedRequest(title, async () => {
+    await stall(master);
+    // The duration is the fault.
+    await sleep(seconds * 1_000);
+    await resume(master);
+    await waitUntilHealthy(master);
+  });
+  expect(await reader.containers()).toEqual(before);
+  expect(await record(APP)).toMatchObject({ master });
+});
+
+it('hands the app over with its last write if the store is full', async () => {
+  const failOver = () =>
+    expectFailover('the store is full', async (master) => {
+      await reader.traffic.write();
+      await faults.fillStore(master);
+    });
+  await failuresDuring(failOver, reader.traffic.write);
+  expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
+});
+
 it.each<[string, (node: NodeName) => Promise<unknown>]>([
+  ['the store hangs', faults.hangStore],
   ['Docker hangs', faults.hangDocker],
   ['the store turns read-only', faults.makeStoreReadOnly],
 ])('hands the app over with its last write if %s, and reports the node', async (title, fault) => {

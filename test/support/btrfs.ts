@@ -22,9 +22,9 @@ export interface BtrfsMount {
 }
 
 /** Creates a BTRFS file system in a sparse image file and mounts it. Requires root. */
-export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
+export async function makeBtrfs(size = '512M', parent = tmpdir()): Promise<BtrfsMount> {
   await ensureVolumePrograms();
-  const directory = await mkdtemp(path.join(tmpdir(), 'covey-btrfs-'));
+  const directory = await mkdtemp(path.join(parent, 'covey-btrfs-'));
   const image = path.join(directory, 'image');
   const mount = path.join(directory, 'mnt');
   await mkdir(mount);
@@ -54,6 +54,16 @@ export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
       await rm(directory, { recursive: true });
     },
   };
+}
+
+/** Runs `work` while all writes to the mounted file system hang. */
+export async function whileWritesHang<T>(mount: string, work: () => Promise<T>): Promise<T> {
+  await runCommand('fsfreeze', ['--freeze', mount]);
+  try {
+    return await work();
+  } finally {
+    await runCommand('fsfreeze', ['--unfreeze', mount]);
+  }
 }
 
 /** Installs btrfs-progs if it is missing. */

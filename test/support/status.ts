@@ -4,6 +4,7 @@ import type { StatusReply } from '../../src/generated/covey/v1/StatusReply.ts';
 import { verificationRows } from '../../src/handlers/backups/list-backups.ts';
 import { backupProblemSource } from '../../src/handlers/backups/problems.ts';
 import { certificateProblemSource } from '../../src/handlers/certificates/problems.ts';
+import { handoverProblemSource } from '../../src/handlers/failover/handover-readiness.ts';
 import { failoverProblemSource } from '../../src/handlers/failover/readiness.ts';
 import { followProblemSource } from '../../src/handlers/follow/problems.ts';
 import { recordProblemSource } from '../../src/handlers/operations/disputes.ts';
@@ -28,6 +29,7 @@ export function statusFrom(
     backupProblemSource(backups),
     certificateProblemSource,
     failoverProblemSource,
+    handoverProblemSource,
     followProblemSource(follows, ({ name }) => ({ name, user: name, role: 'admin' })),
     maintenanceProblemSource,
     recordProblemSource,

@@ -7,7 +7,9 @@ import { sinceBootClock } from '../../lib/clock.ts';
 import { poll } from '../../lib/retry.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { LEASE_CONFIRMATION_CAPABILITY } from '../../observed/facts.ts';
+import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
+import { createStoreProbe } from '../../volumes/store-probe.ts';
 import { type AppsFeature, failOverAutomatically } from '../apps/index.ts';
 import type { ContainersFeature } from '../containers/index.ts';
 import type { Core, Feature } from '../feature.ts';
@@ -15,6 +17,7 @@ import type { SecretsFeature } from '../secrets/index.ts';
 import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
+import { handoverProblemSource, isStoreFull } from './handover-readiness.ts';
 import { type NodeFault, watchNodeFault } from './node-fault.ts';
 import { failoverProblemSource } from './readiness.ts';
 import { createClusterWatch } from './replicas/cluster-watch.ts';
@@ -59,8 +62,15 @@ export function failoverFeature(
   };
   let fault: NodeFault | undefined;
   const unsent = new Set<string>();
-  const publishFault = () =>
-    gossip.publish('fault', new Map(fault && [[undefined, { ...fault, unsent: [...unsent] }]]));
+  function publishFault(): void {
+    // A full store is already in the node's load, and must not make the node unreachable.
+    if (fault === undefined || fault.part === 'space') gossip.publish('fault', new Map());
+    else
+      gossip.publish(
+        'fault',
+        new Map([[undefined, { part: fault.part, cause: fault.cause, unsent: [...unsent] }]]),
+      );
+  }
   const handoverDeps: HandoverDeps = {
     ...engine,
     handovers: lease.keeper.handovers,
@@ -130,7 +140,12 @@ export function failoverFeature(
           publishFault();
         };
         const isDockerStopped = () => lease.watchdog.dockerState() === 'stopped';
-        const sources = { docker, isDockerStopped, storeRoot: store.root };
+        const ownLoad = () => {
+          const state = gossip.states().get(engine.node);
+          return state && publishedFactsOf(state).load;
+        };
+        const probeStore = createStoreProbe(store.root, engine.logger, signal);
+        const sources = { docker, isDockerStopped, probeStore, isStoreFull: () => isStoreFull(ownLoad()) };
         return watchNodeFault({ ...sources, onChange, time: sinceBootClock, logger: engine.logger }, signal);
       },
       handovers: async (signal) => {
@@ -148,6 +163,7 @@ export function failoverFeature(
     periodicChecks: [...watchdogChecks, rebuilds.check],
     problems: (cluster) => [
       ...failoverProblemSource(cluster),
+      ...handoverProblemSource(cluster),
       ...failoverTestProblems(tests.get(), cluster.apps, cluster.now).map((problem) => [problem]),
     ],
   };

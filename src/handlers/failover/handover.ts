@@ -6,13 +6,19 @@ import type { LeaseKeeper } from '../../lease/keeper.ts';
 import { type Clock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { unlessAborted } from '../../lib/unless-aborted.ts';
+import type { VolumesFeature } from '../volumes/index.ts';
+import { handoverObstacleOf, isAffectedBy } from './handover-readiness.ts';
 import type { NodeFault } from './node-fault.ts';
-import { failoverObstacleOf, failoverSituationOf } from './readiness.ts';
+import { failoverSituationOf } from './readiness.ts';
 
 const CHECK_INTERVAL_MS = 500;
 
 /** After this time, the slave takes over from the previous replica. */
 const LAST_STATE_TIMEOUT_MS = 20_000;
+
+/** A hanging store is detected late, and its files are often unreadable too. */
+const HANGING_LAST_STATE_TIMEOUT_MS = 10_000;
 
 /** If Docker responds this soon after the apps have stopped, they had overloaded it. They then stay. */
 const DOCKER_RECOVERY_MS = 4_000;
@@ -22,7 +28,7 @@ export interface HandoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   fault(): NodeFault | undefined;
   /** Returns whether the node's peer takes over the apps that a lease releases. */
   acceptsHandovers(node: string): boolean;
-  sendLastState(app: RecordedApp, signal: AbortSignal): Promise<void>;
+  sendLastState: VolumesFeature['sendLastState'];
   /** Is called if the slave takes the app over from the previous replica. */
   onUnsentState(app: string): void;
   /** The clock of `fault`. */
@@ -44,28 +50,35 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
   /** An app that its slave would not take over keeps running here, as well as it can. */
   function isReady(app: RecordedApp, fault: NodeFault): boolean {
     const situation = failoverSituationOf(memory, app, Date.now());
-    const operation = memory.operation(app.name);
     return (
       situation !== undefined &&
       time.now() - fault.since >= situation.after &&
-      (fault.part !== 'docker' || situation.lease?.watched === true) &&
-      memory.consulHasLeader() !== false &&
-      (operation === undefined || 'unfinished' in operation) &&
+      isAffectedBy(app, fault) &&
       deps.acceptsHandovers(app.record.slave ?? '') &&
-      failoverObstacleOf(memory, app) === undefined
+      handoverObstacleOf(memory, app, fault) === undefined
     );
   }
 
+  /** Docker waits for a process that hangs in the kernel, although it never runs again once it is killed. */
+  function canDockerStop(): boolean {
+    const fault = deps.fault();
+    return fault?.part !== 'docker' && !fault?.isStoreHanging;
+  }
+
+  const stopThroughDocker = async (app: string) => canDockerStop() && (await handovers.stop(app, 'docker'));
+
   /** The watchdog also ends the processes that Docker has failed to stop. */
   const stop = async (app: string) =>
-    (deps.fault()?.part !== 'docker' && (await handovers.stop(app, 'docker'))) ||
-    (await handovers.stop(app, 'watchdog'));
+    (await stopThroughDocker(app)) || (await handovers.stop(app, 'watchdog'));
 
   /** Returns whether the slave has received the last state. */
   async function sendLastState(app: RecordedApp): Promise<boolean> {
-    const deadline = startDeadline(time, LAST_STATE_TIMEOUT_MS, signal);
+    const isStoreHanging = deps.fault()?.isStoreHanging ?? false;
+    const timeoutMs = isStoreHanging ? HANGING_LAST_STATE_TIMEOUT_MS : LAST_STATE_TIMEOUT_MS;
+    const deadline = startDeadline(time, timeoutMs, signal);
     try {
-      await deps.sendLastState(app, deadline.signal);
+      // A call that hangs in the kernel ignores its signal.
+      await unlessAborted(deps.sendLastState(app, deadline.signal, { isStoreHanging }), deadline.signal);
       return true;
     } catch (thrown) {
       logger.error(
@@ -97,8 +110,7 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
 
   /** The lease keeper then restarts the app, unless the slave has taken it over. */
   async function end(name: string): Promise<void> {
-    const isStopped = async () => deps.fault()?.part !== 'docker' && (await handovers.stop(name, 'docker'));
-    while (!signal.aborted && !(await isStopped())) await pause();
+    while (!signal.aborted && !(await stopThroughDocker(name))) await pause();
     if (signal.aborted) return;
     handovers.end(name);
     while (!signal.aborted && handovers.apps().includes(name)) await pause();

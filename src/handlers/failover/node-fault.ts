@@ -1,35 +1,62 @@
-import { access, constants } from 'node:fs/promises';
 import type { Engine } from '../../docker/engine.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { hasCode } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
-import type { Fact } from '../../observed/facts.ts';
+import type { StoreCondition } from '../../volumes/store-probe.ts';
 
-/** Why this node cannot run apps although its peer works. `since` is a reading of the clock. */
-export type NodeFault = Omit<Fact<'fault'>, 'unsent'> & { since: number };
+/** Why this node cannot run apps although its peer works. */
+export interface NodeFault {
+  /** `space` is a full store. Such a node still accepts commands, which are needed to free space. */
+  part: 'docker' | 'store' | 'space';
+  cause: string;
+  /** A reading of the clock. */
+  since: number;
+  isStoreHanging?: boolean;
+}
 
 const CHECK_INTERVAL_MS = 2_000;
 
-/** Checks are counted instead of seconds, so that an overloaded machine gives Docker more time. */
-const DOCKER_CHECKS_UNTIL_FAULT = 6;
+/**
+ * Docker or the store is stuck after 30 s, and only slow before. Checks are counted instead of seconds,
+ * so that an overloaded or paused machine has more time.
+ */
+const CHECKS_UNTIL_STUCK = 15;
+
+/** A store is often full only until BTRFS has freed the space of deleted files. */
+const CHECKS_UNTIL_FULL = 10;
+
+const STORE_FAILURES: Partial<Record<StoreCondition, string>> = {
+  'read-only': 'the volume store is read-only',
+  'io-errors': 'the volume store has I/O errors',
+};
 
 interface NodeFaultDeps {
   docker: Pick<Engine, 'ping'>;
   /** Returns true while an operator or an upgrade has stopped Docker. */
   isDockerStopped(): boolean;
-  storeRoot: string;
+  /** See `createStoreProbe`. */
+  probeStore(): StoreCondition;
+  isStoreFull(): boolean;
   /** Is called with the first result, and after each change. */
   onChange(fault: NodeFault | undefined): void;
   time: Clock;
   logger: Pick<Logger, 'error' | 'info'>;
 }
 
-/** Checks Docker and the volume store until the signal aborts. */
+/** The consecutive checks that have failed, and the time of the last one that has passed. */
+type Streak = { checks: number; since: number };
+
+/** Checks Docker and the volume store until the signal aborts. It waits for neither of them. */
 export async function watchNodeFault(deps: NodeFaultDeps, signal: AbortSignal): Promise<void> {
   const { time, logger } = deps;
-  let docker: { since: number; checks: number; error?: string } = { since: time.now(), checks: 0 };
+  const noStreak = (): Streak => ({ checks: 0, since: time.now() });
+  const extend = (streak: Streak, hasFailed: boolean): Streak =>
+    hasFailed ? { ...streak, checks: streak.checks + 1 } : noStreak();
+  let docker = noStreak();
+  let stalled = noStreak();
+  let full = noStreak();
+  let dockerError: string | undefined;
   let isPinging = false;
   let last: NodeFault | undefined | null = null;
 
@@ -37,44 +64,47 @@ export async function watchNodeFault(deps: NodeFaultDeps, signal: AbortSignal): 
     isPinging = true;
     try {
       await deps.docker.ping({ signal });
-      docker = { since: time.now(), checks: 0 };
+      docker = noStreak();
+      dockerError = undefined;
     } catch (thrown) {
-      docker.error = asCoveyError(thrown).message;
+      dockerError = asCoveyError(thrown).message;
     }
     isPinging = false;
   }
 
-  async function findFault(): Promise<NodeFault | undefined> {
-    if (deps.isDockerStopped()) docker = { since: time.now(), checks: 0 };
-    if (docker.checks >= DOCKER_CHECKS_UNTIL_FAULT)
-      return { part: 'docker', cause: 'Docker is not responding', since: docker.since };
-    const cause = await findStoreFault(deps.storeRoot);
-    if (cause === undefined) return undefined;
-    return { part: 'store', cause, since: last?.part === 'store' ? last.since : time.now() };
+  function findFault(store: StoreCondition): NodeFault | undefined {
+    const isStoreHanging = stalled.checks >= CHECKS_UNTIL_STUCK;
+    if (docker.checks >= CHECKS_UNTIL_STUCK)
+      return { part: 'docker', cause: 'Docker is not responding', since: docker.since, isStoreHanging };
+    if (isStoreHanging)
+      return {
+        part: 'store',
+        cause: 'writes to the volume store hang',
+        since: stalled.since,
+        isStoreHanging,
+      };
+    const cause = STORE_FAILURES[store];
+    if (cause) return { part: 'store', cause, since: last?.part === 'store' ? last.since : time.now() };
+    if (full.checks >= CHECKS_UNTIL_FULL)
+      return { part: 'space', cause: 'the volume store is full', since: full.since };
+    return undefined;
   }
 
-  const check = async () => {
-    const fault = await findFault();
-    if (last === null || fault?.cause !== last?.cause) {
-      if (fault) logger.error({ reason: docker.error }, `This node cannot run apps: ${fault.cause}`);
+  const check = () => {
+    const store = deps.probeStore();
+    stalled = extend(stalled, store === 'stalled');
+    full = extend(full, deps.isStoreFull());
+    if (deps.isDockerStopped()) docker = noStreak();
+    const fault = findFault(store);
+    if (last === null || fault?.cause !== last?.cause || fault?.isStoreHanging !== last?.isStoreHanging) {
+      if (fault) logger.error({ reason: dockerError }, `This node cannot run apps: ${fault.cause}`);
       else if (last) logger.info('This node can run apps again');
       deps.onChange(fault);
     }
     last = fault;
-    docker.checks += 1;
+    // A response resets the streak.
+    docker = extend(docker, true);
     if (!isPinging) void ping();
   };
   await poll(check, { intervalMs: CHECK_INTERVAL_MS, clock: time }, signal);
-}
-
-/** Writes nothing, so that the disk of an idle node stays idle. */
-async function findStoreFault(root: string): Promise<string | undefined> {
-  try {
-    await access(root, constants.W_OK);
-    return undefined;
-  } catch (thrown) {
-    if (hasCode(thrown, 'EROFS')) return 'the volume store is read-only';
-    if (hasCode(thrown, 'EIO')) return 'the volume store has I/O errors';
-    throw thrown;
-  }
 }

@@ -12,6 +12,8 @@ const STORE_IMAGE = '"/store/$LAB_NODE.img"';
 const STOPPED = '/run/lab-stopped';
 const PEER_CRASHES = '/run/lab-peer-crashes';
 const STORE_READ_ONLY = '/run/lab-store-read-only';
+const STORE_HANGS = '/run/lab-store-hangs';
+const STORE_FILLER = `${STORE}/lab-filler`;
 /** While this file exists, boot.sh does not restart Docker. */
 const ENGINE_OFF = '/run/lab-engine-off';
 
@@ -123,6 +125,23 @@ ${RESUME}
 grep -q ' ${STORE} btrfs ro[, ]' /proc/mounts`,
   );
 
+const RESUME_STORE = `[ ! -e ${STORE_HANGS} ] || { fsfreeze --unfreeze ${STORE}; rm ${STORE_HANGS}; }`;
+
+/** Makes all writes to the volume store hang. */
+export const hangStore = (node: string) => shell(node, `fsfreeze --freeze ${STORE}; touch ${STORE_HANGS}`);
+
+export const resumeStore = (node: string) => shell(node, RESUME_STORE);
+
+/** Allocates the free space of the volume store, which needs none on the host's disk. */
+export const fillStore = (node: string) =>
+  shell(
+    node,
+    `mkdir -p ${STORE_FILLER}
+for size in 1G 64M 1M; do
+  while fallocate --length $size "$(mktemp -p ${STORE_FILLER})" 2> /dev/null; do :; done
+done`,
+  );
+
 /** Undoes every fault of this file, a partition and a power cut. */
 export async function repairMachine(node: string): Promise<void> {
   if ((await containerStatus(names.machine(node))) !== 'running') await lab.start(node);
@@ -137,6 +156,8 @@ export async function repairMachine(node: string): Promise<void> {
     node,
     `rm -rf ${ENGINE_OFF} ${PEER_CRASHES} /var/lib/covey/faults
 ${RESUME}
+${RESUME_STORE}
+rm -rf ${STORE_FILLER}
 [ ! -e ${STORE}/scratch ] || btrfs subvolume delete ${STORE}/scratch
 until docker version > /dev/null 2>&1; do sleep 0.5; done
 for name in covey-consul covey-haproxy covey-peer; do

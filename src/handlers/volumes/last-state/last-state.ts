@@ -16,8 +16,13 @@ import type { VolumeTransfers } from '../transfers/volume-transfers.ts';
  * of the app's processes can write. It needs neither Docker nor a writable store.
  * Errors: `refused` if the data must not be replicated, and those of the transfer. The slave's
  * earlier replicas are then intact.
+ * @param options.isStoreHanging sends the files without trying a snapshot, which would never finish
  */
-export type SendLastState = (app: NamedRecord, signal: AbortSignal) => Promise<void>;
+export type SendLastState = (
+  app: NamedRecord,
+  signal: AbortSignal,
+  options?: { isStoreHanging: boolean },
+) => Promise<void>;
 
 interface LastStateDeps {
   gate: Pick<ReplicationGate, 'isOpen'>;
@@ -33,7 +38,7 @@ const VOLUME_LOCK_TIMEOUT_MS = 3_000;
 
 export function createLastStateSender(deps: LastStateDeps): SendLastState {
   const { gate, store, sets, replicas, transfers, logger } = deps;
-  return async ({ name: app, record }, signal) => {
+  return async ({ name: app, record }, signal, options) => {
     const refused = (reason: string) =>
       new CoveyError('refused', `Cannot send the last state of ${app}: ${reason}.`);
     const to = record.slave;
@@ -55,21 +60,27 @@ export function createLastStateSender(deps: LastStateDeps): SendLastState {
       const set = await snapshotUnlessLocked(store, volumes, signal);
       // The journal records a step before it runs, so this proves that none preceded the snapshots.
       await confirm();
-      const options = { signal, mandate: { app, fence: null, operation }, report: () => undefined };
+      const transfer = { signal, mandate: { app, fence: null, operation }, report: () => undefined };
       for (const [volume, snapshot] of Object.entries(set))
-        await transfers.handOff(volume, to, { ...options, snapshot });
+        await transfers.handOff(volume, to, { ...transfer, snapshot });
       return set;
     };
 
-    const snapshots = await sendSnapshots().catch(async (thrown: unknown) => {
-      const error = asCoveyError(thrown);
-      if (signal.aborted || error.code === 'refused' || error.code === 'not-found') throw error;
-      logger.warn({ app, err: error }, 'Cannot send the last state as snapshots, so its files are sent');
+    const sendFiles = () => {
       // A snapshot that is still on its way must not become the newest replica.
       const known = volumes.flatMap((volume) => replicas.snapshots(volume)).map(assertSnapshotName);
       const after = nextSnapshotStamp(known);
       return transfers.sendFiles(to, { app, operation, volumes, after, confirm }, signal);
-    });
+    };
+
+    const sendFilesAfter = (thrown: unknown) => {
+      const error = asCoveyError(thrown);
+      if (signal.aborted || error.code === 'refused' || error.code === 'not-found') throw error;
+      logger.warn({ app, err: error }, 'Cannot send the last state as snapshots, so its files are sent');
+      return sendFiles();
+    };
+
+    const snapshots = await (options?.isStoreHanging ? sendFiles() : sendSnapshots().catch(sendFilesAfter));
     for (const [volume, snapshot] of Object.entries(snapshots))
       await logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot }));
     logger.info({ app, to, snapshots }, 'Sent the last state of the app');

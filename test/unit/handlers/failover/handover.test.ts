@@ -1,21 +1,24 @@
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runHandovers } from '../../../../src/handlers/failover/handover.ts';
 import type { NodeFault } from '../../../../src/handlers/failover/node-fault.ts';
 import { createHandovers, type Handovers } from '../../../../src/lease/handovers.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { MemoryState } from '../../../support/memory.ts';
 import { mutableMemory } from '../../../support/mutable-memory.ts';
+import { statusFrom } from '../../../support/status.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 
 const STORE: NodeFault = { part: 'store', cause: 'the volume store is read-only', since: 0 };
 const DOCKER: NodeFault = { part: 'docker', cause: 'Docker is not responding', since: -12_000 };
-const record = (master: string, slave: string) =>
+const HANGING: NodeFault = { part: 'store', cause: 'writes hang', since: -30_000, isStoreHanging: true };
+const FULL: NodeFault = { part: 'space', cause: 'the volume store is full', since: -20_000 };
+const record = (master: string, slave: string, volumes: string[] = []) =>
   JSON.stringify({
     repo_url: 'https://h/a',
     branch: 'm',
     master,
     slave,
-    volumes: [],
+    volumes,
     takeover: { after: '10s', max_age: '1h' },
   });
 const leaseOf = (watched: boolean) => ({
@@ -55,10 +58,11 @@ function start(state: MemoryState = {}, { inherited = [] as string[], canSend = 
   const stop = async (app: string, through: string) => {
     handovers.begin(app, time.now());
     note('stop');
-    return through === 'watchdog' || fault?.part !== 'docker';
+    return through === 'watchdog' || (fault?.part !== 'docker' && !fault?.isStoreHanging);
   };
   const sendLastState = async () => {
     note('send');
+    if (fault?.isStoreHanging) await new Promise(() => undefined);
     if (!canSend) throw new CoveyError('failed', 'A file is unreadable.');
   };
   const logger = { warn: () => undefined, error: () => undefined };
@@ -139,4 +143,58 @@ it.each<[string, MemoryState]>([
   start(state);
   await time.runTo(60_000);
   expect(calls).toEqual([]);
+});
+
+it('releases an app from a hanging store, although its last state hangs too', async () => {
+  fault = HANGING;
+  start();
+  await time.runTo(11_000);
+  expect(calls).toEqual(['0 stop', '0 send']);
+  expect(released()).toEqual({ a: HANGING.cause });
+  expect(unsent).toEqual(['a']);
+});
+
+describe('a full store', () => {
+  const GIB = 1024 ** 3;
+  /** Returns a cluster whose stores of 50 GiB have this many GiB free. */
+  const withFreeSpace = (...free: number[]): MemoryState => ({
+    records: { a: record('node1', 'node2', ['a_db']) },
+    nodes: free.map((gib, index) => ({
+      name: `node${index + 1}`,
+      reachable: true,
+      load: { storeBytes: 50 * GIB, storeFreeBytes: gib * GIB },
+      volumes: [{ volume: 'a_db', newest: 'a_db@1', newestAt: Date.now() }],
+    })),
+  });
+  const waiting = async (memory: ReturnType<typeof start>) =>
+    (await statusFrom(memory, 'node3')).details?.filter(({ reason }) => reason === 'failover-waiting');
+
+  beforeEach(() => {
+    fault = FULL;
+  });
+
+  it('moves an app to a slave that has free space', async () => {
+    const memory = start(withFreeSpace(0, 20, 20));
+    await time.runTo(1_000);
+    expect(released()).toEqual({ a: FULL.cause });
+    expect(await waiting(memory)).toEqual([]);
+  });
+
+  it('does not move an app that has no replicated volume', async () => {
+    start({ ...withFreeSpace(0, 20, 20), records: { a: record('node1', 'node2') } });
+    await time.runTo(60_000);
+    expect(calls).toEqual([]);
+  });
+
+  it.each([
+    ['the slave node2 has too little free space', [0, 4, 20]],
+    ['the volume store of another node is full too', [0, 20, 0.1]],
+  ])('leaves an app running, and status reports it, if %s', async (reason, free) => {
+    const memory = start(withFreeSpace(...free));
+    await time.runTo(60_000);
+    expect(calls).toEqual([]);
+    expect(await waiting(memory)).toMatchObject([
+      { app: 'a', node: 'node1', message: expect.stringContaining(`the volume store is full: ${reason}`) },
+    ]);
+  });
 });

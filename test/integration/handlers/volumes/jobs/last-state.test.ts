@@ -9,7 +9,7 @@ import { createSubvolume, syncFilesystem } from '../../../../../src/volumes/btrf
 import { newestCompleteSet } from '../../../../../src/volumes/sets.ts';
 import { usesCopyOnWrite } from '../../../../../src/volumes/transfer/copy-on-write.ts';
 import { listStagingDirectories } from '../../../../../src/volumes/transfer/staging.ts';
-import { makeBtrfs } from '../../../../support/btrfs.ts';
+import { makeBtrfs, whileWritesHang } from '../../../../support/btrfs.ts';
 import { logger } from '../../../peer/support.ts';
 import { cleanup, MB, openVolumes, POLL_OPTIONS, startSlave, useNodes } from './replication-nodes.ts';
 import { SET_VOLUMES, setUpSetReplication } from './set-nodes.ts';
@@ -43,6 +43,10 @@ async function setUp() {
     db: store.volumePath('db'),
     newestSet,
     send: (signal = AbortSignal.timeout(20_000)) => sendLastState({ name, record }, signal),
+    sendWhileHanging: () =>
+      whileWritesHang(disk.path, () =>
+        sendLastState({ name, record }, AbortSignal.timeout(20_000), { isStoreHanging: true }),
+      ),
     /** Aborts a transaction that has changed no volume. */
     async turnReadOnly() {
       await syncFilesystem(disk.path);
@@ -97,6 +101,14 @@ describe('the last state of an app on a writable store', () => {
     await putJournal('stop', false);
     await expectRejected(send, 'an operation is changing it');
   });
+});
+
+it('the last state of an app arrives from a store whose writes hang', async () => {
+  const { round, write, sendWhileHanging, expectReplicated } = await setUp();
+  await round();
+  await write('last');
+  await sendWhileHanging();
+  await expectReplicated();
 });
 
 describe('the last state of an app on a read-only store', () => {
