@@ -14,7 +14,8 @@ interface NodeAddress {
   readonly address: string;
 }
 
-const TCP_TIMEOUT = 'timeout connect 2s';
+/** All attempts together outlast a pause of the node's VM that is too short for a failover. */
+const TCP_TIMEOUT = 'timeout connect 3s';
 const HANDSHAKE_TIMEOUT = 'timeout connect 30s';
 
 /** Refused attempts are a second apart, so four of them span a restart of the node's HAProxy. */

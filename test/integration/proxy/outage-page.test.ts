@@ -105,14 +105,15 @@ it('Caddy logs why a container was unreachable', async () => {
 it('requests wait for the handshake of an overloaded master, and do not add to its load with retries', async () => {
   await run(['docker', 'pause', master.settings.haproxyContainer]);
   const responses = Promise.allSettled(schemes.map((scheme) => visit(scheme, 'up')));
-  await pause(9_000); // The stall outlasts all attempts to connect to a lost node.
+  await pause(14_000); // The stall outlasts all attempts to connect to a lost node.
   await run(['docker', 'unpause', master.settings.haproxyContainer]);
   expect(await responses).toMatchObject(schemes.map(() => ({ value: { status: 200 } })));
   const statistics = await entry.runtime('show stat typed', AbortSignal.timeout(5_000));
   expect(new Set(statistics.match(/(?<=\.wretr\.1:\w+:u64:)\d+/g))).toEqual(new Set(['0']));
 });
 
-it('another node serves the page if the master drops all packets', async () => {
+/** Runs `work` while the master drops all packets to the entry node. */
+async function whileMasterIsSilent(work: () => Promise<unknown>): Promise<void> {
   const pid = await run([
     'docker',
     'inspect',
@@ -124,10 +125,23 @@ it('another node serves the page if the master drops all packets', async () => {
     run(['nsenter', '-t', pid.trim(), '-n', 'ip', 'route', verb, 'blackhole', entry.address]);
   await route('add');
   try {
-    expect(await visit('http', 'up')).toMatchObject(PAGE);
+    await work();
   } finally {
     await route('del');
   }
+}
+
+it('requests wait for a master that drops all packets for 9.5 s, as a paused VM does', async () => {
+  let responses: Promise<unknown> | undefined;
+  await whileMasterIsSilent(async () => {
+    responses = Promise.allSettled(schemes.map((scheme) => visit(scheme, 'up')));
+    await pause(9_500); // The duration of the pause.
+  });
+  expect(await responses).toMatchObject(schemes.map(() => ({ value: { status: 200 } })));
+});
+
+it('another node serves the page if the master keeps dropping all packets', async () => {
+  await whileMasterIsSilent(async () => expect(await visit('http', 'up')).toMatchObject(PAGE));
   await entry.runtime('clear counters all', AbortSignal.timeout(5_000));
 });
 

@@ -99,7 +99,7 @@ backend node-node2-http
     mode http
     option abortonclose
     server node2 10.0.0.2:1080 send-proxy-v2
-    timeout connect 2s
+    timeout connect 3s
     retries 4
     server :outage unix@/run/covey/outage-http.sock
     use-server node2 if TRUE
@@ -110,7 +110,7 @@ backend node-node2-http
 backend node-node2-https
     mode tcp
     server node2 10.0.0.2:1443 send-proxy-v2
-    timeout connect 2s
+    timeout connect 3s
     retries 4
     server :outage unix@/run/covey/outage-https.sock
     use-server node2 if TRUE

@@ -73,7 +73,7 @@ it('forwards requests to the other node, whether or not requests were held here 
     `backend pass-ca978112ca1b-http
     mode tcp
     server node [2001:db8::2]:1080 send-proxy-v2
-    timeout connect 2s
+    timeout connect 3s
     retries 4
 `,
   ]);
