@@ -13,6 +13,7 @@ import { maintenanceProblemSource } from '../../src/handlers/routes/maintenance.
 import { createProblemTimes } from '../../src/handlers/status/problem-times.ts';
 import { statusHandler } from '../../src/handlers/status/status.ts';
 import { volumeProblemSource } from '../../src/handlers/volumes/volumes.ts';
+import { fakeKv } from './fake-kv.ts';
 import type { FakeMemory } from './memory.ts';
 
 /** Returns the reply of the Status handler on `node`. */
@@ -20,7 +21,7 @@ export function statusFrom(
   memory: Memory & Partial<FakeMemory>,
   node = 'n1',
   problemTimes = createProblemTimes(),
-  { ifLost = '', tenantNodes = [] as string[] } = {},
+  { ifLost = '', tenantNodes = [] as string[], kv = fakeKv() } = {},
 ): Promise<StatusReply> {
   const { signal } = new AbortController();
   const { follows = () => new Map(), backups = () => undefined } = memory;
@@ -39,6 +40,7 @@ export function statusFrom(
   const verifications = () => verificationRows(backups());
   return statusHandler({
     node,
+    kv,
     memory,
     problemTimes,
     sources,

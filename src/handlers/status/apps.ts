@@ -186,7 +186,7 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
       ...queryProblem('lock-unknown', 'lock', lock.error),
       ...queryProblem('history-unknown', 'last operation', last.error),
     ];
-    const problems = withoutExpectedProblems(found, deps.memory, health.nodes);
+    const problems = await withoutExpectedProblems(found, deps, health.nodes, signal);
     return {
       ...described,
       releases,

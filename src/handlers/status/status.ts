@@ -2,17 +2,18 @@ import { additionalNodes } from '../../app/definition/balanced.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { ifAvailable } from '../../cluster/memory.ts';
 import { type AppRecords, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
 import { balancedRows, containerProblems, quorumProblems, serviceProblems } from '../../cluster/services.ts';
 import { isStatusReason, STATUS_REASONS, statusProblem } from '../../cluster/status-reasons.ts';
 import { appIn } from '../../cluster/view.ts';
+import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
 import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { Finding } from '../../generated/covey/v1/Finding.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { formatDuration } from '../../lib/durations.ts';
+import { ignoreCode } from '../../lib/errors.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
 import { poll } from '../../lib/retry.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -34,6 +35,7 @@ import { assessApps, type RiskDeps } from './risks.ts';
 const POLL_INTERVAL_MS = 30_000;
 
 interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps {
+  kv: Pick<Kv, 'get'>;
   trafficSources: () => readonly TrafficSource[];
   problemTimes: ProblemTimes;
   /** Returns the problem sources of the other features. */
@@ -46,12 +48,12 @@ interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps {
 }
 
 export function statusHandler(deps: StatusDeps): RpcHandlers['Cluster']['Status'] {
-  return async ({ ifLost }) => statusReply(deps, ifLost);
+  return ({ ifLost }, { signal }) => statusReply(deps, signal, ifLost);
 }
 
 /** Keeps the times of problems up to date while no client calls Status, until the signal aborts. */
 export async function pollProblems(deps: StatusDeps, signal: AbortSignal): Promise<void> {
-  const update = () => ifAvailable(() => statusReply(deps));
+  const update = () => statusReply(deps, signal).catch(ignoreCode('unavailable'));
   await poll(update, { intervalMs: POLL_INTERVAL_MS, waitsFirst: true }, signal);
 }
 
@@ -59,7 +61,7 @@ const REASON_ORDER = Object.keys(STATUS_REASONS);
 
 const positionOf = ([first]: readonly Problem[]): number => REASON_ORDER.indexOf(first?.reason ?? '');
 
-function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
+async function statusReply(deps: StatusDeps, signal: AbortSignal, lostNode = ''): Promise<StatusReply> {
   const { node, memory, problemTimes, sources, verifications } = deps;
   const health = clusterHealth(memory);
   const { nodes } = health;
@@ -85,7 +87,7 @@ function statusReply(deps: StatusDeps, lostNode = ''): StatusReply {
   ]
     .toSorted((a, b) => positionOf(a) - positionOf(b))
     .flat();
-  const problems = withoutExpectedProblems(found, memory, nodes);
+  const problems = await withoutExpectedProblems(found, deps, nodes, signal);
   const times = problemTimes.update(problems).map(({ problem, ...time }) => ({
     ...time,
     text: problemText(problem),

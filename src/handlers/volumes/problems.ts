@@ -6,9 +6,8 @@ import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
-import { formatDuration, HOUR_MS, MINUTE_MS } from '../../lib/durations.ts';
+import { formatDuration, HOUR_MS } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
@@ -24,6 +23,7 @@ export function replicationProblems(
   now: number,
 ): Problem[] {
   const deployed = new Map(records.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
+  const committed = new Map(records.map(({ name, record }) => [name, record.revision ?? 0]));
   const withSets = new Set(
     records.filter(({ record }) => appModelOf(record).usesSnapshotSets).map(({ name }) => name),
   );
@@ -36,7 +36,14 @@ export function replicationProblems(
     // A record without a readable date is an old one.
     const deployedAt = deployed.get(app) ?? 0;
     const age = now - (never ? deployedAt : lastReplicatedAt);
-    const progress = { newest: status?.newest ?? '', replicatedAt: lastReplicatedAt, deployedAt, now };
+    const committedAt = committed.get(app) ?? 0;
+    const progress = {
+      newest: status?.newest ?? '',
+      replicatedAt: lastReplicatedAt,
+      deployedAt,
+      committedAt,
+      now,
+    };
     if (withSets.has(app) && error === '' && isCatchingUpAfterDeploy(progress)) return [];
     const replication = `Replication of volume ${volume} of ${app} to ${slave}`;
     const fields = {
@@ -129,15 +136,12 @@ export function subvolumeNotices(nodes: readonly NodeStatus[]): Problem[] {
 /** A record is dated before the build, so a deploy can finish this long after its date. */
 const LONGEST_DEPLOY_MS = HOUR_MS;
 
-/** How long an operation may pause replication after its snapshot, to wait for healthy containers. */
-const LONGEST_PAUSE_MS = 5 * MINUTE_MS;
-
 /** The time to send the first set after a deploy, and the first set of all. */
 const SEND_MS = { next: 15_000, first: 60_000 };
 
 /**
- * Returns whether the sets of an app are behind only because an operation has paused their
- * replication, or because the first set after a deploy is on its way. Times are Unix milliseconds.
+ * Returns whether the sets of an app are behind only because the first set after a deploy is on its
+ * way. Times are Unix milliseconds.
  * @param newest the name of the volume's newest snapshot on the master, or empty
  * @param replicatedAt 0 if there is no replica
  */
@@ -145,18 +149,19 @@ function isCatchingUpAfterDeploy({
   newest,
   replicatedAt,
   deployedAt,
+  committedAt,
   now,
 }: {
   newest: string;
   replicatedAt: number;
   deployedAt: number;
+  committedAt: number;
   now: number;
 }): boolean {
   const isRecentDeploy = now - deployedAt < LONGEST_DEPLOY_MS;
   const snapshot = parseSnapshotName(newest);
   if (snapshot?.at == null) return isRecentDeploy;
   const createdAt = Math.floor(snapshot.at / 1000);
-  if (createdAt < replicatedAt) return false;
-  if (!isReplicationSnapshot(snapshot)) return now - (replicatedAt || createdAt) < LONGEST_PAUSE_MS;
-  return isRecentDeploy && now - createdAt < (replicatedAt === 0 ? SEND_MS.first : SEND_MS.next);
+  if (replicatedAt > 0) return Math.abs(now - committedAt) < SEND_MS.next;
+  return isRecentDeploy && now - Math.max(createdAt, committedAt) < SEND_MS.first;
 }

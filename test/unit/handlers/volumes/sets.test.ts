@@ -68,15 +68,20 @@ describe('the replica of an app with settings', () => {
     ['is not late while the first set is sent', 900, 0, replication(30), '', false],
     ['is late if the first set takes more than a minute', 900, 0, replication(61), '', true],
     ['is late if no set was created long after the deploy', 7_200, 0, '', '', true],
-    ['is not late while a deploy waits for healthy containers', 86_400, 120, operation(100), '', false],
-    ['is late if an operation pauses replication for long', 86_400, 400, operation(380), '', true],
-    ['is not late while the first set after a deploy is sent', 900, 120, replication(2), '', false],
+    ['is late while a deploy pauses replication', 86_400, 70, operation(50), '', true],
+    ['is not late right after the commit of a long deploy', 900, 120, operation(100), '', false, 2],
+    ['is not late while the first set after a deploy is sent', 900, 120, replication(2), '', false, 3],
     ['is late after a deploy if nothing is sent', 300, 90, replication(91), '', true],
     ['is late after a deploy if replication fails', 300, 90, replication(2), 'full', true],
-  ])('%s', (_, deployAge, replicaAge, newest, replicationError, isLate) => {
+  ])('%s', (_, deployAge, replicaAge, newest, replicationError, isLate, commitAge = deployAge) => {
     const deploy_date = formatDeployDate(new Date(ago(deployAge)));
     const records = [
-      appWith({ deploy_date, volumes: ['a'], schedules: [{ volume: 'a', replicate: '30s' }] }),
+      appWith({
+        deploy_date,
+        revision: ago(commitAge),
+        volumes: ['a'],
+        schedules: [{ volume: 'a', replicate: '30s' }],
+      }),
     ];
     const replicatedAt = replicaAge && ago(replicaAge);
     const volume = { volume: 'a', live: true, newest, replicatedTo: 'n2', replicatedAt, replicationError };
