@@ -8,5 +8,10 @@ function unexpectedCall(): never {
 export const WITHOUT_SETS = {
   store: { newest: unexpectedCall },
   sets: { create: unexpectedCall, findCurrent: unexpectedCall, createdVolumes: unexpectedCall },
-  gate: { isOpen: unexpectedCall, isSettled: unexpectedCall, needsNoConsul: () => false },
+  gate: {
+    isOpen: unexpectedCall,
+    pendingReverts: unexpectedCall,
+    isSettled: unexpectedCall,
+    needsNoConsul: () => false,
+  },
 } satisfies Partial<Record<keyof ReplicationJobDeps, object>>;

@@ -122,8 +122,9 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
   }
 
   /** A volume is in sync only when the slave has the complete group, which a failover needs. */
-  async function send(group: ReplicationGroup, { snapshots, at }: SnapshotsToSend, signal: AbortSignal) {
+  async function send(group: ReplicationGroup, chosen: SnapshotsToSend, signal: AbortSignal) {
     const { app, volumes, to } = group;
+    const { snapshots, at, earlier } = chosen;
     const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
     const transfers = [];
     for (const volume of volumes) {
@@ -131,7 +132,10 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
       transfers.push({ volume, ...(await handOff(volume, to, options)) });
     }
     for (const [volume, snapshot] of Object.entries(snapshots))
-      await logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot }));
+      await logFailedWrite(
+        logger,
+        replicas.recordInSync(volume, to, { at: earlier?.[volume] ?? at, snapshot }),
+      );
     idle?.recordTransfer(group);
     const bytes = transfers.reduce((sum, each) => sum + each.bytes, 0);
     if (bytes === 0) return;
@@ -139,25 +143,31 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
     else logger.info({ app, to, ...transfers[0] }, 'Replicated the volume');
   }
 
+  /** Returns the time of the state that it has sent, or null if an operation has paused the replication. */
+  async function sendIfAllowed(group: ReplicationGroup, signal: AbortSignal): Promise<number | null> {
+    const reverts = group.isSet ? await gate.pendingReverts(group.app, signal) : {};
+    if (reverts === null) return null;
+    const lasting = { ...group, volumes: group.volumes.filter((volume) => reverts[volume] !== null) };
+    const chosen = await choose(lasting, signal, reverts);
+    if (chosen === null) return null;
+    await send(lasting, chosen, signal);
+    return chosen.at;
+  }
+
   async function replicateOnce(listed: ReplicationGroup, signal: AbortSignal): Promise<'done' | 'soon'> {
     const { app, index, to, isSet } = listed;
     const group = isSet ? { ...listed, volumes: await sets.createdVolumes(listed.volumes) } : listed;
-    const isBlocked = async () => isSet && !(await gate.isOpen(app, signal));
     try {
       const mayBeIdle = !isSet || (await maySetBeIdle(group));
-      let at = mayBeIdle && idle ? await idle.confirm(group, signal) : null;
-      if (at === null) {
-        const chosen = (await isBlocked()) ? null : await choose(group, signal);
-        if (chosen === null) return 'soon';
-        await send(group, chosen, signal);
-        at = chosen.at;
-      }
+      const idleAt = mayBeIdle && idle ? await idle.confirm(group, signal) : null;
+      const at = idleAt ?? (await sendIfAllowed(group, signal));
+      if (at === null) return 'soon';
       lastRounds.set(app, { at, index });
       return 'done';
     } catch (thrown) {
       signal.throwIfAborted();
       // An operation that has started meanwhile may have removed a volume or changed the slave.
-      if (await isBlocked()) return 'soon';
+      if (isSet && (await gate.pendingReverts(app, signal)) === null) return 'soon';
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
       for (const volume of group.volumes)
         await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));

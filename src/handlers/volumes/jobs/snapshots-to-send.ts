@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { HOUR_MS } from '../../../lib/durations.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
@@ -7,6 +8,7 @@ import type { VolumeStore } from '../../../volumes/store.ts';
 import type { SnapshotPins } from '../../../volumes/transfer/pins.ts';
 import { isSnapshotOfCurrentVolume, isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
 import type { ReplicationGroup } from '../sets/members.ts';
+import type { PendingReverts } from '../sets/pending-reverts.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
 import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 
@@ -14,15 +16,19 @@ import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 export interface SnapshotsToSend {
   snapshots: Record<string, string>;
   at: number;
+  /** The times of the volumes whose snapshots have an earlier state than `at`. */
+  earlier?: Record<string, number>;
 }
 
 /**
  * Finds or creates the snapshots for a round of replication, and records new ones as pending. Returns
- * null if an operation has started to change the app.
+ * null if an operation has meanwhile started to change the data.
+ * @param reverts the gate's response for a set, from before the call
  */
 export type ChooseSnapshots = (
   group: ReplicationGroup,
   signal: AbortSignal,
+  reverts?: PendingReverts,
 ) => Promise<SnapshotsToSend | null>;
 
 interface SnapshotChoiceDeps {
@@ -30,7 +36,7 @@ interface SnapshotChoiceDeps {
   sets: Pick<SnapshotSets, 'create' | 'findCurrent'>;
   pins: Pick<SnapshotPins, 'common'>;
   replicas: ReplicationStates;
-  gate: Pick<ReplicationGate, 'isOpen'>;
+  gate: Pick<ReplicationGate, 'pendingReverts'>;
   logger: Logger;
 }
 
@@ -42,6 +48,9 @@ const FIRST_COPY_INTERVAL_MS = HOUR_MS;
  * the slave has a part, and avoids freezes and snapshots while the slave is down.
  */
 const MAX_PENDING_SET_AGE_MS = HOUR_MS;
+
+/** Returns the date in a snapshot's name, in Unix milliseconds. */
+const snapshotTimeOf = (name: string): number => Math.floor((assertSnapshotName(name).at ?? 0) / 1_000);
 
 export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots {
   const { store, sets, pins, replicas, gate, logger } = deps;
@@ -79,39 +88,56 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     signal: AbortSignal,
   ): Promise<SnapshotsToSend | null> {
     const snapshots: Record<string, string> = {};
-    let at = 0;
+    const earlier: Record<string, number> = {};
     for (const volume of volumes) {
       const { pending } = replicas.of(volume, to);
       if (pending === null || Math.abs(Date.now() - pending.at) > MAX_PENDING_SET_AGE_MS) return null;
       if (!(await store.exists(volume))) return null;
       if (!(await isSnapshotOfCurrentVolume(store, volume, pending.snapshot, { signal }))) return null;
       snapshots[volume] = pending.snapshot;
-      at = pending.at;
+      earlier[volume] = pending.at;
     }
     const dates = new Set(Object.values(snapshots).map((name) => assertSnapshotName(name).at));
-    return dates.size === 1 ? { snapshots, at } : null;
+    return dates.size === 1 ? { snapshots, at: Math.max(...Object.values(earlier)), earlier } : null;
   }
 
-  async function chooseSet(group: ReplicationGroup, signal: AbortSignal): Promise<SnapshotsToSend | null> {
+  async function chooseSet(
+    group: ReplicationGroup,
+    signal: AbortSignal,
+    reverts: PendingReverts,
+  ): Promise<SnapshotsToSend | null> {
     const { app, volumes, to } = group;
     const at = Date.now();
-    const current = await sets.findCurrent(app, volumes, { signal });
+    const restored = Object.entries(reverts).flatMap(([volume, name]) =>
+      name !== null && volumes.includes(volume) ? [[volume, name] as const] : [],
+    );
+    const current = restored.length === 0 ? await sets.findCurrent(app, volumes, { signal }) : null;
     const pending = current ? null : await findPendingSet(group, signal);
     if (pending) return pending;
-    const snapshots = current ?? (await sets.create(app, volumes, { signal, isForReplication: true }));
+    const options = { signal, isForReplication: true, from: Object.fromEntries(restored) };
+    const snapshots = current ?? (await sets.create(app, volumes, options));
     // The journal records a step before it runs, so this proves that none preceded the snapshots.
-    if (!(await gate.isOpen(app, signal))) return null;
+    if (!isDeepStrictEqual(await gate.pendingReverts(app, signal), reverts)) return null;
+    // A step that has been undone is no longer in the journal, but its undo has replaced the volume.
+    for (const [volume, snapshot] of Object.entries(current ? {} : snapshots))
+      if (!(await isSnapshotOfCurrentVolume(store, volume, snapshot, { signal }))) return null;
+    const earlier = Object.fromEntries(
+      restored.map(([volume, name]) => [volume, Math.min(at, snapshotTimeOf(name))]),
+    );
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       if (replicas.of(volume, to).snapshot !== snapshot)
-        await logFailedWrite(logger, replicas.recordPending(volume, to, { snapshot, at }));
+        await logFailedWrite(
+          logger,
+          replicas.recordPending(volume, to, { snapshot, at: earlier[volume] ?? at }),
+        );
     }
-    return { snapshots, at };
+    return { snapshots, at, earlier };
   }
 
-  return async (group, signal) => {
+  return async (group, signal, reverts = {}) => {
     const [volume] = group.volumes;
     if (volume === undefined) return { snapshots: {}, at: Date.now() };
-    if (group.isSet) return chooseSet(group, signal);
+    if (group.isSet) return chooseSet(group, signal, reverts);
     const { snapshot, at } = await chooseSingle(volume, group, signal);
     return { snapshots: { [volume]: snapshot }, at };
   };

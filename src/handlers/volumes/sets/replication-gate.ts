@@ -1,41 +1,23 @@
-import { APP_PREFIX, lockKey } from '../../../app/keys.ts';
+import { APP_PREFIX } from '../../../app/keys.ts';
 import { parseRecord } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { Fences } from '../../../engine/guards/fences.ts';
-import { type JournalEntry, readJournal, startedStepsOf, unfinishedSteps } from '../../../engine/journal.ts';
-import type { Action } from '../../../engine/plan.ts';
+import { readJournal } from '../../../engine/journal.ts';
 import type { LeaseKeeper } from '../../../lease/keeper.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-
-/** The steps during which the recorded release keeps running on its own data. */
-const PREPARATORY_STEPS: ReadonlySet<Action['kind']> = new Set([
-  'admit',
-  'build',
-  'certificates',
-  'check',
-  'command',
-  'compare',
-  'create',
-  'expect',
-  'fetch',
-  'image-volumes',
-  'inspect',
-  'keep',
-  'prepare',
-  'retain',
-  'send',
-  'survey',
-] as const);
+import { type PendingReverts, pendingRevertsOf } from './pending-reverts.ts';
 
 export interface ReplicationGate {
   /**
-   * Returns whether the live volumes on this node are the app's data. That is also the case while an
-   * operation holds the lock and is still preparing, such as during a build. From its first change until
-   * the commit, the data may be undone and must not be replicated. While Consul is unavailable, its last
-   * positive response applies if the app `needsNoConsul`.
+   * Returns the volumes that must not be replicated as they are, because an undo would revert them.
+   * Returns null if this node must replicate nothing: it is not the master, or an operation may discard
+   * or replace all of the data. While Consul is unavailable, its last response applies if the app
+   * `needsNoConsul`.
    * Errors: those of `Kv`, and `invalid` for an unreadable record or journal.
    */
+  pendingReverts(app: string, signal: AbortSignal): Promise<PendingReverts | null>;
+  /** Returns whether all live volumes on this node are the app's data. Errors: as in `pendingReverts`. */
   isOpen(app: string, signal: AbortSignal): Promise<boolean>;
   /** Whether Consul has allowed the replication, and no operation has run a step here since. */
   isSettled(app: string): boolean;
@@ -56,46 +38,42 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
   const settledAt = new Map<string, number>();
   const isSettled = (app: string) => settledAt.get(app) === fences.passCount(app);
   const needsNoConsul = (app: string) => isSettled(app) && lease.covers(app) && !lease.forbids(app);
+
+  async function pendingReverts(app: string, signal: AbortSignal): Promise<PendingReverts | null> {
+    // Without a leader, each read would wait for its timeout.
+    if (deps.consulHasLeader() === false && needsNoConsul(app)) return {};
+    const passCount = fences.passCount(app);
+    try {
+      const reverts = await loadPendingReverts(deps, app, signal);
+      if (revertsNothing(reverts)) settledAt.set(app, passCount);
+      else settledAt.delete(app);
+      return reverts;
+    } catch (thrown) {
+      if (asCoveyError(thrown).code === 'unavailable' && needsNoConsul(app)) return {};
+      throw thrown;
+    }
+  }
+
   return {
     isSettled,
     needsNoConsul,
-    isOpen: async (app, signal) => {
-      // Without a leader, each read would wait for its timeout.
-      if (deps.consulHasLeader() === false && needsNoConsul(app)) return true;
-      const passCount = fences.passCount(app);
-      try {
-        const isOpen = await isOpenInConsul(deps, app, signal);
-        if (isOpen) settledAt.set(app, passCount);
-        else settledAt.delete(app);
-        return isOpen;
-      } catch (thrown) {
-        if (asCoveyError(thrown).code === 'unavailable' && needsNoConsul(app)) return true;
-        throw thrown;
-      }
-    },
+    pendingReverts,
+    isOpen: async (app, signal) => revertsNothing(await pendingReverts(app, signal)),
   };
 }
 
-async function isOpenInConsul(
+const revertsNothing = (reverts: PendingReverts | null): boolean =>
+  reverts !== null && Object.keys(reverts).length === 0;
+
+async function loadPendingReverts(
   { node, kv }: { node: string; kv: Pick<Kv, 'get'> },
   app: string,
   signal: AbortSignal,
-): Promise<boolean> {
-  const read = (key: string) => kv.get(key, { consistent: true, signal });
-  const isLocked = (await read(lockKey(app)))?.session !== undefined;
-  const journal = (await readJournal(kv, app, signal))?.entry;
-  if (journal && (isLocked ? isChangingApp(journal) : awaitsUndoOn(node, journal))) return false;
-  const entry = await read(`${APP_PREFIX}${app}`);
-  return entry !== undefined && parseRecord(app, entry.value).master === node;
-}
-
-/** An interrupted operation holds no lock until its recovery, which then reverts the data. */
-const awaitsUndoOn = (node: string, entry: JournalEntry): boolean =>
-  !entry.committed &&
-  startedStepsOf(entry).some(({ step }) => step.node === node && !PREPARATORY_STEPS.has(step.action.kind));
-
-function isChangingApp(entry: JournalEntry): boolean {
-  // A promotion would make older data the newest set.
-  if (entry.committed) return unfinishedSteps(entry).some(({ action }) => action.kind === 'promote');
-  return startedStepsOf(entry).some(({ step }) => !PREPARATORY_STEPS.has(step.action.kind));
+): Promise<PendingReverts | null> {
+  const journal = await readJournal(kv, app, signal);
+  // The record is read last, so that a move which commits in between is noticed.
+  const stored = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal });
+  const record = stored && parseRecord(app, stored.value);
+  if (record?.master !== node) return null;
+  return journal ? pendingRevertsOf(journal.entry, node, record.volumes) : {};
 }

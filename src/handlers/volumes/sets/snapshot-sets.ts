@@ -17,6 +17,12 @@ import { setRecordIn } from './members.ts';
 
 /** Creates the snapshot sets of the apps on this node. See volumes/sets.ts. */
 export interface SnapshotSets extends SnapshotSetSteps {
+  /** @param options `from` has the snapshots to use in place of some live volumes */
+  create(
+    app: string,
+    volumes: readonly string[],
+    options: Parameters<SnapshotSetSteps['create']>[2] & { from?: Readonly<Record<string, string>> },
+  ): Promise<Record<string, string>>;
   /** Returns the volumes that exist, or that were lost. Omits those that were never created. */
   createdVolumes(volumes: readonly string[]): Promise<string[]>;
   /**
@@ -74,10 +80,18 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     }
   }
 
-  const create: SnapshotSets['create'] = async (app, volumes, { signal, isForReplication, report }) => {
+  const create: SnapshotSets['create'] = async (
+    app,
+    volumes,
+    { signal, isForReplication, report, from = {} },
+  ) => {
     // A one-off container that started from now on would not be frozen.
     using _held = await holdExecStarts([projectOf(app)]);
-    const found = await findWriters(app, volumes, signal);
+    const found = await findWriters(
+      app,
+      volumes.filter((volume) => !(volume in from)),
+      signal,
+    );
     let { problem } = found;
     const frozen = async (snapshot: () => Promise<void>) => {
       // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
@@ -89,7 +103,7 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
       problem = outcome.problem;
     };
     const around = found.writers.length > 0 ? frozen : undefined;
-    const snapshots = await store.snapshotSet(volumes, { signal, isForReplication, around });
+    const snapshots = await store.snapshotSet(volumes, { signal, isForReplication, around, from });
     recordFreeze(app, problem);
     if (problem !== null) report?.(`The snapshots may not be from the same instant. ${singleLine(problem)}`);
     return snapshots;

@@ -14,7 +14,13 @@ import { fakeKv } from '../../../support/fake-kv.ts';
 
 const { signal } = new AbortController();
 const logger = createLogger({ level: 'silent' });
-const RECORD = JSON.stringify({ repo_url: 'https://h/shop', branch: 'm', master: 'n1', slave: 'n2' });
+const RECORD = JSON.stringify({
+  repo_url: 'https://h/shop',
+  branch: 'm',
+  master: 'n1',
+  slave: 'n2',
+  volumes: ['shop_data'],
+});
 const SNAPSHOTS = { snapshots: { shop_data: 'shop_data@1' } };
 const start = { kind: 'start', folder: '/f', project: 'shop', newVolumes: [] } as const;
 

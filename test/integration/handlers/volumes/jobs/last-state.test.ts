@@ -98,7 +98,7 @@ describe('the last state of an app on a writable store', () => {
     const { round, write, send, putJournal, expectRejected } = await setUp();
     await round();
     await write('last');
-    await putJournal('stop', false);
+    await putJournal('snapshot', false);
     await expectRejected(send, 'an operation is changing it');
   });
 });

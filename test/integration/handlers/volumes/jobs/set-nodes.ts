@@ -16,6 +16,7 @@ const LOCATION = { folder: '/deploy/shop', project: 'shop' };
 const ACTIONS = {
   build: { kind: 'build', ...LOCATION, images: {}, reuse: {} },
   stop: { kind: 'stop', ...LOCATION, images: {}, running: true },
+  snapshot: { kind: 'snapshot', volumes: SET_VOLUMES, project: 'shop' },
 };
 
 /** Like `setUpReplication`, for a stopped app with settings. Its third volume was never created. */
@@ -65,12 +66,12 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
   const round = async () => (await kind.jobs(view))[0]?.run(AbortSignal.timeout(30_000));
 
   /** Stores the journal of a deploy whose only step has started. */
-  function putJournal(stepKind: keyof typeof ACTIONS, committed: boolean) {
+  function putJournal(stepKind: keyof typeof ACTIONS, committed: boolean, results = {}) {
     const steps = [
       { id: 's', node: 'node1', title: stepKind, afterCommit: false, action: ACTIONS[stepKind] },
     ];
     const operation = { operation: 'deploy', requestId: 'r', coordinator: 'node3', revision: 1 };
-    const entry = { ...operation, steps, begun: ['s'], results: {}, committed };
+    const entry = { ...operation, steps, begun: ['s'], results, committed };
     return kv.put(`${JOURNAL_PREFIX}${name}`, JSON.stringify(entry));
   }
   return { ...nodes, record, gate, sets, replicas, faults, round, putJournal };

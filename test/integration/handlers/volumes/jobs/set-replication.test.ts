@@ -1,3 +1,4 @@
+import { readdir, writeFile } from 'node:fs/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { adoptStep } from '../../../../../src/engine/actions/restore.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
@@ -75,8 +76,9 @@ describe('the replication of snapshot sets', () => {
 
   it.each([
     ['continues during a build', 'build', false, 'done', 2],
-    ['pauses once a deploy has stopped the app', 'stop', false, 'soon', 0],
-    ['resumes at the commit', 'stop', true, 'done', 2],
+    ['continues after a stop, whose undo restores no data', 'stop', false, 'done', 2],
+    ['pauses once an undo would restore the volumes', 'snapshot', false, 'soon', 0],
+    ['resumes at the commit', 'snapshot', true, 'done', 2],
   ] as const)('%s', async (_, kind, committed, outcome, count) => {
     const { name, slave, round, putJournal } = await setUpSetReplication();
     const holder = { node: 'node3', operation: 'deploy', requestId: 'r', since: new Date().toISOString() };
@@ -90,7 +92,7 @@ describe('the replication of snapshot sets', () => {
     expect(await names(slave.store)).toHaveLength(count);
   });
 
-  it('sends no set if a deploy has stopped the app while the snapshots were taken', async () => {
+  it('sends no set if a deploy has started to change the data while the snapshots were taken', async () => {
     const { name, slave, sets, round, putJournal } = await setUpSetReplication();
     const holder = { node: 'node3', operation: 'deploy', requestId: 'r', since: new Date().toISOString() };
     const { create } = sets;
@@ -100,11 +102,46 @@ describe('the replication of snapshot sets', () => {
         signal: AbortSignal.timeout(30_000),
       });
       cleanup.add(() => lock.release());
-      await putJournal('stop', false);
+      await putJournal('snapshot', false);
       return await create(...args);
     });
     expect(await round()).toBe('soon');
     expect(await names(slave.store)).toEqual([]);
+  });
+
+  it('sends no set whose data an undo has discarded while the snapshots were taken', async () => {
+    const { store, slave, sets, round, write } = await setUpSetReplication();
+    const { create } = sets;
+    const before = await store.snapshot('db');
+    await write('from the failed release');
+    vi.spyOn(sets, 'create').mockImplementation(async (...args) => {
+      const created = await create(...args);
+      await store.restore('db', before, { keep: false });
+      return created;
+    });
+    expect(await round()).toBe('soon');
+    expect(await names(slave.store)).toEqual([]);
+  });
+
+  it('sends the data that an undo would leave while clients write to a kept service', async () => {
+    const { name, store, slave, sets, replicas, round, write, row, putJournal } = await setUpSetReplication();
+    const filesOnSlave = async () =>
+      readdir(slave.store.snapshotPath((await newestSet(slave.store))[1] ?? ''));
+    const snapshots = await sets.create(name, SET_VOLUMES, { signal: AbortSignal.timeout(30_000) });
+    const snapshottedAt = Date.now();
+    const results = { s: { snapshots, keptData: { spared: ['db'], buffering: [], reachable: ['db'] } } };
+    await putJournal('snapshot', false, results);
+    await write('confirmed');
+    await writeFile(`${store.volumePath('files')}/half-migrated`, '');
+    expect(await round()).toBe('done');
+    expect(await row(slave.store)).toBe('confirmed');
+    expect(await filesOnSlave()).toEqual([]);
+    expect(replicas.of('files', 'node2').equalAt).toBeLessThanOrEqual(snapshottedAt);
+    expect(replicas.of('db', 'node2').equalAt).toBeGreaterThan(snapshottedAt);
+
+    await putJournal('snapshot', true, results);
+    await round();
+    expect(await filesOnSlave()).toEqual(['half-migrated']);
   });
 
   it('does not send pending snapshots of different dates as a set', async () => {

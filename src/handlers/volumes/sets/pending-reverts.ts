@@ -1,0 +1,110 @@
+// A failover starts the recorded release, as an undo does. The slave may therefore receive exactly the
+// data that an undo of the running or interrupted operation would leave.
+
+import { keptDataSchema } from '../../../engine/actions/partial/kept-data.ts';
+import { type JournalEntry, startedStepsOf, unfinishedSteps } from '../../../engine/journal.ts';
+import type { Action, ActionKind } from '../../../engine/plan.ts';
+import { snapshotResult } from '../../../engine/results.ts';
+
+/**
+ * The volumes that an undo would revert, each with the snapshot that it would restore, or null if it
+ * would remove the volume.
+ */
+export type PendingReverts = Readonly<Record<string, string | null>>;
+
+/**
+ * The steps that replace no existing volume, and whose undo restores none. The containers that they
+ * start write to the app's data for good, unless a `snapshot` step precedes them.
+ */
+const DATA_KEEPING_STEPS: ReadonlySet<ActionKind> = new Set([
+  'admit',
+  'balance',
+  'baseline',
+  'beside',
+  'build',
+  'certificates',
+  'check',
+  'clone',
+  'command',
+  'commit',
+  'compare',
+  'copy',
+  'create',
+  'databases',
+  'drain',
+  'expect',
+  'fence',
+  'fetch',
+  'halt',
+  'health',
+  'hold',
+  'image-volumes',
+  'inspect',
+  'keep',
+  'maintenance',
+  'prepare',
+  'register',
+  'rename-prepare',
+  'rename-secrets',
+  'restart',
+  'resume',
+  'retain',
+  'seed',
+  'send',
+  'stand-in',
+  'start',
+  'stop',
+  'survey',
+  'writes',
+] as const);
+
+const partialSnapshotResult = snapshotResult.extend({ keptData: keptDataSchema });
+
+/**
+ * Returns what an undo of the operation would revert among an app's `volumes` on its master `node`.
+ * Returns null if replication must pause.
+ */
+export function pendingRevertsOf(
+  entry: JournalEntry,
+  node: string,
+  volumes: readonly string[],
+): PendingReverts | null {
+  // A promotion would make older data the newest set.
+  if (entry.committed)
+    return unfinishedSteps(entry).some(({ action }) => action.kind === 'promote') ? null : {};
+  if (isDataLeaving(entry, node)) return null;
+  const reverts = startedStepsOf(entry)
+    .filter(({ step }) => step.node === node)
+    .map(({ step, result }) => revertsOfStep(step.action, result, volumes));
+  if (reverts.includes(null)) return null;
+  const all = reverts.flatMap((each) => Object.entries(each ?? {}));
+  return Object.fromEntries(all.filter(([volume]) => volumes.includes(volume)));
+}
+
+/** Whether another node is becoming the master, so that no replica may supersede the data that it adopts. */
+function isDataLeaving(entry: JournalEntry, node: string): boolean {
+  if (!entry.steps.some((step) => step.action.kind === 'adopt' && step.node !== node)) return false;
+  const stop = entry.steps.find((step) => step.action.kind === 'stop' && step.node === node);
+  // The undo of a move restarts the app here even if the new master is down and cannot undo its steps.
+  if (stop && entry.begun.includes(stop.id)) return true;
+  const isMove = stop?.action.kind === 'stop' && stop.action.movesTo !== undefined;
+  return !isMove && startedStepsOf(entry).some(({ step }) => ['fence', 'adopt'].includes(step.action.kind));
+}
+
+function revertsOfStep(action: Action, result: unknown, volumes: readonly string[]): PendingReverts | null {
+  const isOwn = (volume: string) => volumes.includes(volume);
+  if (action.kind === 'snapshot') return action.volumes.some(isOwn) ? revertsOfSnapshot(result) : {};
+  if (action.kind === 'restore')
+    return Object.keys({ ...action.snapshots, ...action.of?.volumes }).some(isOwn) ? null : {};
+  if (!DATA_KEEPING_STEPS.has(action.kind)) return null;
+  const added = 'newVolumes' in action ? action.newVolumes : [];
+  return Object.fromEntries(added.map((volume) => [volume, null]));
+}
+
+/** After a snapshot, an undo retains new writes only if clients can still reach a kept service. */
+function revertsOfSnapshot(result: unknown): PendingReverts | null {
+  const { data } = partialSnapshotResult.safeParse(result);
+  if (data === undefined || data.keptData.reachable.length === 0) return null;
+  const { snapshots, keptData } = data;
+  return Object.fromEntries(Object.entries(snapshots).filter(([name]) => !keptData.spared.includes(name)));
+}
