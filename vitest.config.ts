@@ -224,8 +224,12 @@ const LONG = [
 /** Simulates 1,000 nodes, which is twenty times the supported size. */
 const LONG_UNITS = ['test/unit/gossip/simulation.test.ts'];
 
-/** The tests with random faults, which only `npm run test:faults` runs. */
-const SOAKS = ['test/full/faults.test.ts', 'test/full/node-loss/random-faults.test.ts'];
+/** The tests with random faults and degraded servers, which only `npm run test:faults` runs. */
+const SOAKS = [
+  'test/full/faults.test.ts',
+  'test/full/node-loss/random-faults.test.ts',
+  'test/full/degraded/degraded.test.ts',
+];
 
 const ISOLATED_UNITS = findIsolatedUnitTests();
 

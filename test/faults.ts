@@ -1,10 +1,11 @@
-// Random fault injection: `npm run test:faults -- [--seed N] [--rounds N] [--apps N]`. Resumes the
+// Random fault injection: `npm run test:faults -- [--seed N] [--rounds N] [--apps N] [--busy PERCENT]`. Resumes the
 // last run with the same seed until the total number of rounds is reached, and reports what
 // happened to the writes that the apps acknowledged.
 // `--of databases`, `--of postgres` or `--of mariadb` instead makes a clustered database lose its
-// leader once per round. `--strikes WORDS` selects the faults whose name contains WORDS.
+// leader once per round. `--strikes WORDS,WORDS` selects faults by name.
 // `--of nodes` breaks and loses nodes, Consul agents and the DNS provider in a lab of five nodes.
 // `--of matrix` injects every fault at every step of a move and a partial deploy, without randomness.
+// `--of degraded` compares real apps with plain Compose on paused, starved and stalled servers.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -14,6 +15,7 @@ const TESTS = new Map([
   ['apps', ['test/full/faults.test.ts']],
   ['nodes', ['test/full/node-loss/random-faults.test.ts']],
   ['matrix', ['test/full/matrix.test.ts', 'test/full/partial-matrix.test.ts']],
+  ['degraded', ['test/full/degraded/degraded.test.ts']],
   ['databases', [postgres, mariadb]],
   ['postgres', [postgres]],
   ['mariadb', [mariadb]],
@@ -28,6 +30,7 @@ const {
     seed: { type: 'string', default: '1' },
     rounds: { type: 'string', default: '1000' },
     apps: { type: 'string', default: '16' },
+    busy: { type: 'string', default: '40' },
   },
 });
 for (const [name, value] of Object.entries(values)) {
@@ -42,6 +45,7 @@ const env = {
   COVEY_SEED: values.seed,
   COVEY_ROUNDS: values.rounds,
   COVEY_APPS: values.apps,
+  COVEY_BUSY_PERCENT: values.busy,
   COVEY_STRIKES: strikes,
 };
 // The paths come first, because vitest would parse a path after an option as its value.

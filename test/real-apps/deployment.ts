@@ -27,6 +27,7 @@ export interface ServiceEdit {
   environment?: Record<string, string>;
   command?: string;
   image?: string;
+  build?: string;
 }
 
 export interface RunningContainer {

@@ -1,0 +1,46 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type AppClient, noteNumber } from '../../real-apps/client.ts';
+
+/** Longer than covey holds a request, so that a late response is measured and not cut off. */
+const REQUEST_TIMEOUT_MS = 90_000;
+
+export interface WriteReport {
+  acknowledged: string[];
+  /** The time and the error of each failed request. */
+  failures: string[];
+  longestWaitMs: number;
+}
+
+let sentCount = 0;
+
+/**
+ * Writes notes at a fixed rate, like independent users, so that a waiting request does not delay the
+ * next one. The returned function stops it, and waits for the open requests.
+ */
+export function startWriter(client: AppClient, intervalMs: number): () => Promise<WriteReport> {
+  const report: WriteReport = { acknowledged: [], failures: [], longestWaitMs: 0 };
+  const requests: Promise<void>[] = [];
+  let isStopped = false;
+
+  async function write(): Promise<void> {
+    const [note, sentAt] = [noteNumber(++sentCount), new Date()];
+    try {
+      await client.write(note, AbortSignal.timeout(REQUEST_TIMEOUT_MS));
+      report.acknowledged.push(note);
+    } catch (thrown) {
+      const error = `${thrown}`.replace(/\s+/g, ' ').slice(0, 200);
+      report.failures.push(`${sentAt.toISOString()} after ${Date.now() - sentAt.getTime()} ms: ${error}`);
+    }
+    report.longestWaitMs = Math.max(report.longestWaitMs, Date.now() - sentAt.getTime());
+  }
+
+  const sending = (async () => {
+    for (; !isStopped; await sleep(intervalMs)) requests.push(write());
+  })();
+  return async () => {
+    isStopped = true;
+    await sending;
+    await Promise.all(requests);
+    return report;
+  };
+}
