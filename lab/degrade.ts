@@ -9,15 +9,23 @@ import { images, label, names } from './settings.ts';
 const readScript = (name: string) => readFile(new URL(`degrade/${name}`, import.meta.url), 'utf8');
 
 /** Runs a condition of `degrade/condition.sh` on a machine, and returns its output. */
-async function applyCondition(node: string, ms: number, name: string, ...args: string[]): Promise<string> {
+async function applyCondition(
+  node: string,
+  ms: number,
+  name: string,
+  { args = [], ...options }: { args?: string[]; signal?: AbortSignal } = {},
+): Promise<string> {
   const machine = `container:${await mustExist(node)}`;
-  return docker([
-    ...['run', '--rm', '--label', `${label}=condition`, ...nestingOptions()],
-    ...['--network', machine, '--pid', machine],
-    ...['--cgroupns', 'host', '--volume', '/sys/fs/cgroup:/sys/fs/cgroup:rw'],
-    ...['--entrypoint', 'sh', images.machine, '-c', await readScript('condition.sh'), 'sh'],
-    ...[name, `${ms / 1_000}`, ...args],
-  ]);
+  return docker(
+    [
+      ...['run', '--rm', '--label', `${label}=condition`, ...nestingOptions()],
+      ...['--network', machine, '--pid', machine],
+      ...['--cgroupns', 'host', '--volume', '/sys/fs/cgroup:/sys/fs/cgroup:rw'],
+      ...['--entrypoint', 'sh', images.machine, '-c', await readScript('condition.sh'), 'sh'],
+      ...[name, `${ms / 1_000}`, ...args],
+    ],
+    options,
+  );
 }
 
 /**
@@ -36,6 +44,18 @@ export async function pauseMachine(
 /** Limits a machine to half a core, for which eight busy loops compete like containers. */
 export async function starveCpu(node: string, ms: number): Promise<void> {
   await applyCondition(node, ms, 'starve_cpu');
+}
+
+/**
+ * Runs a machine's share of the busy loops with which `nodes` machines keep the host's load at
+ * `load`. The loops rest while other work causes that load.
+ */
+export async function raiseLoad(
+  node: string,
+  ms: number,
+  { load, nodes, signal }: { load: number; nodes: number; signal: AbortSignal },
+): Promise<void> {
+  await applyCondition(node, ms, 'raise_load', { args: [`${Math.ceil(load / nodes)}`, `${load}`], signal });
 }
 
 /**
@@ -58,5 +78,7 @@ export async function degradeNetwork(ms: number): Promise<void> {
   const addresses = (await Promise.all(machines.map(addressOf))).join(',');
   const script = await readScript('delay.pl');
   const nodes = machines.map((machine) => machine.replace(names.machine(''), ''));
-  await Promise.all(nodes.map((node) => applyCondition(node, ms, 'delay_packets', addresses, script)));
+  await Promise.all(
+    nodes.map((node) => applyCondition(node, ms, 'delay_packets', { args: [addresses, script] })),
+  );
 }

@@ -75,6 +75,16 @@ pause_silently() {
   pause
 }
 
+# run_loops COUNT PERL_CODE: runs each copy of the code in a cgroup of its own, like a container.
+run_loops() {
+  for number in $(seq "$1"); do
+    loop=$(cgroup_of cpu)/nested/busy-$$-$number
+    create_cgroup "$loop"
+    run_in "$loop" perl -e "alarm 1 + shift; $2" "$seconds" 2> /dev/null &
+  done
+  wait_for_end
+}
+
 starve_cpu() {
   cgroup=$(cgroup_of cpu)
   if is_v2; then
@@ -82,11 +92,16 @@ starve_cpu() {
   else
     override "$cgroup/cpu.cfs_quota_us" 50000
   fi
-  for number in 1 2 3 4 5 6 7 8; do
-    create_cgroup "$cgroup/nested/busy-$$-$number"
-    run_in "$cgroup/nested/busy-$$-$number" perl -e 'alarm 1 + shift; 1 while 1' "$seconds" 2> /dev/null &
-  done
-  wait_for_end
+  run_loops 8 '1 while 1'
+}
+
+# raise_load LOOPS LOAD
+raise_load() {
+  run_loops "$1" 'for (;;) {
+    1 for 1 .. 500_000;
+    open my $file, "<", "/proc/loadavg" or die $!;
+    sleep 1 if (<$file> =~ m{(\d+)/})[0] > '"$2"';
+  }'
 }
 
 # The limit leaves 512 MiB, so that the filling process is the largest one. It takes the last part
