@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { degradeNetwork, exhaustMemory, pauseMachine, stallDisk, starveCpu } from '../../lab/degrade.ts';
 import * as lab from '../../lab/lab.ts';
 import { FAULTS } from './moves.ts';
 import type { Roles } from './placement.ts';
@@ -36,7 +37,7 @@ const forEachVolume = (node: NodeName, command: string) =>
  * succeed at least as often as there are idle apps.
  */
 const onAllVolumes =
-  (command: string): Strike['strike'] =>
+  (command: string): NonNullable<Strike['strike']> =>
   async ({ old }, idleApps) => {
     const lines = (await forEachVolume(old, command)).split('\n').filter(Boolean);
     expect(lines.length).toBeGreaterThanOrEqual(idleApps.length);
@@ -50,7 +51,11 @@ export interface Strike {
    * Injects the fault.
    * @param idleApps the apps on the node `old` that are not in an operation
    */
-  strike(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
+  strike?(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
+  /** Degrades the lab for `ms` milliseconds, while the operations continue. */
+  degrade?(roles: Roles, ms: number): Promise<unknown>;
+  /** Whether the node `old` may resume after a failover, with containers that nothing could freeze. */
+  mayResumeLate?: boolean;
   /** Removes the fault. Omitted if the fault is instantaneous. */
   repair?(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
   /** The operator's follow-up, once all operations have finished. */
@@ -63,7 +68,7 @@ export interface Strike {
  */
 export const STRIKES = {
   /** The armed fault points cause the failure. */
-  'a step fails': { strike: async () => undefined },
+  'a step fails': {},
   'a peer is gone': FAULTS['the peer of the old master dies'],
   'a machine is off': FAULTS['the machine of the old master is off'],
   'a node is cut off': FAULTS['the new master is cut off'],
@@ -109,6 +114,18 @@ export const STRIKES = {
     strike: onAllVolumes('btrfs subvolume create "$1/inner-$$" && echo kept > "$1/inner-$$/text"'),
     settle: () => Promise.all(NODES.map((node) => forEachVolume(node, 'rm -rf "$1"/inner-*'))),
   },
+  'a VM is paused': { degrade: ({ old }, ms) => pauseMachine(old, ms) },
+  'a VM is paused silently': {
+    degrade: ({ old }, ms) => pauseMachine(old, ms, { isSilent: true }),
+    mayResumeLate: true,
+  },
+  'a node is starved of CPU': { degrade: ({ old }, ms) => starveCpu(old, ms) },
+  'every node is starved of CPU': {
+    degrade: (_, ms) => Promise.all(NODES.map((node) => starveCpu(node, ms))),
+  },
+  'a node runs out of memory': { degrade: ({ old }, ms) => exhaustMemory(old, ms) },
+  'a disk stalls': { degrade: ({ old }, ms) => stallDisk(old, ms) },
+  'the network is slow and loses packets': { degrade: (_, ms) => degradeNetwork(ms) },
 } satisfies Record<string, Strike>;
 export type StrikeName = keyof typeof STRIKES;
 

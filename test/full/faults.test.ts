@@ -25,15 +25,15 @@ import { STEPS, waitUntilIdle } from '../e2e/moves.ts';
 import { expectAllRoles, type Roles } from '../e2e/placement.ts';
 import { STRIKES, type Strike, type StrikeName } from '../e2e/strikes.ts';
 import { covey, destroy, eventually, NODES, type NodeName, runOn } from '../e2e/support.ts';
-import { clearWriteLogs, overlaps, writePeriodsByFile } from '../e2e/write-log.ts';
+import { clearWriteLogs, overlaps, type WritePeriod, writePeriodsByFile } from '../e2e/write-log.ts';
 import { seededRandom } from '../support/gossip-simulation.ts';
 
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
 const ROUNDS = Number(process.env.COVEY_ROUNDS ?? 50);
 const APPS = Number(process.env.COVEY_APPS ?? 16);
-/** The strikes whose name contains the text in COVEY_STRIKES. */
+const WORDS = (process.env.COVEY_STRIKES ?? '').split(',');
 const CHOSEN = (Object.keys(STRIKES) as StrikeName[]).filter((name) =>
-  name.includes(process.env.COVEY_STRIKES ?? ''),
+  WORDS.some((words) => name.includes(words)),
 );
 if (CHOSEN.length === 0) throw new Error(`--strikes: expected words of ${Object.keys(STRIKES).join('; ')}`);
 /** The file with the cumulative results of all runs with this seed. */
@@ -41,7 +41,11 @@ const TALLY_FILE = joinPath(STATE_DIR, `strikes-${SEED}.json`);
 /**
  * The share of the apps that are in an operation during a strike. The others only serve requests.
  */
-const BUSY_SHARE = 0.4;
+const BUSY_SHARE = Number(process.env.COVEY_BUSY_PERCENT ?? 40) / 100;
+/** Automatic failover is the default of `covey up`, so most apps have it. */
+const hasFailover = (index: number) => index % 8 !== 7;
+/** The longest time for which a resumed VM may write to an app that has failed over. */
+const RESUMED_WRITE_LIMIT_MS = 1_000;
 /** Long enough for a heavily loaded host. */
 const LONG_TIMEOUT_MS = 600_000;
 
@@ -50,6 +54,8 @@ const tallySchema = z.object({
   strikes: count,
   /** A round is one app under one strike, in an operation or idle. */
   rounds: count,
+  /** The rounds of the apps with automatic failover. */
+  failoverRounds: count,
   /**
    * The rounds with an operation. `done` counts the operations that succeeded despite the strike.
    */
@@ -65,6 +71,8 @@ const tallySchema = z.object({
   aside: count,
   /** The periods in which two nodes ran the same app. */
   together: count,
+  /** Further such periods, from the resume of a paused VM until its watchdog froze the app. */
+  afterResume: count,
   takeovers: count,
   /** The number of rounds by strike name. */
   by: z.record(z.string(), z.number()).default({}),
@@ -86,7 +94,7 @@ beforeAll(async () => {
   for (const node of NODES) await disarm(node);
   await clearWriteLogs();
   const names = Array.from({ length: APPS }, (_, index) => `fleet${index + 1}`);
-  members.push(...(await Promise.all(names.map((name, index) => createFleetApp(name, index % 3 === 0)))));
+  members.push(...(await Promise.all(names.map((name, index) => createFleetApp(name, hasFailover(index))))));
   await runWithoutFaults(
     members.flatMap((member, index): FleetOperation[] => {
       if (!member.isNew) return [];
@@ -189,11 +197,11 @@ async function runStrike(totals: Tally): Promise<void> {
   const startedAt = Date.now();
   const seconds = () => `${Math.round((Date.now() - startedAt) / 1_000)} s`;
   const name = pick(CHOSEN);
-  const { prepare, strike: hit, repair, settle }: Strike = STRIKES[name];
+  const { prepare, strike: hit, degrade, repair, settle, mayResumeLate }: Strike = STRIKES[name];
   const old = pick(NODES);
   const next = pick(NODES.filter((node) => node !== old));
   const roles: Roles = { old, next, third: NODES.find((node) => node !== old && node !== next) as NodeName };
-  const durationMs = Math.floor(random() * 26_000);
+  const durationMs = Math.floor(degrade ? 1_000 + random() * 19_000 : random() * 26_000);
   const before = await placementsOf(members);
   const works = before.flatMap((placement, index): FleetOperation[] => {
     const what = random() < BUSY_SHARE ? pick(operations) : undefined;
@@ -209,8 +217,16 @@ async function runStrike(totals: Tally): Promise<void> {
   const { problems, held, ended } = await startOperations(works, name === 'a step fails' ? 'fail' : 'wait');
   const kinds = `${works.length} operations, of which ${held} paused and ${ended} finished`;
   print(`${name} (${old}, ${next}) after ${seconds()}, for ${Math.round(durationMs / 1_000)} s; ${kinds}`);
-  await hit(roles, idleApps);
+  await hit?.(roles, idleApps);
   await Promise.all(NODES.map(disarm));
+  await degrade?.(roles, durationMs);
+  const resumedAt = Date.now();
+  const isAfterResume = ({ node, from, to }: WritePeriod) =>
+    mayResumeLate === true &&
+    node === old &&
+    from > resumedAt - 2 * RESUMED_WRITE_LIMIT_MS &&
+    to - from < RESUMED_WRITE_LIMIT_MS &&
+    to < resumedAt + RESUMED_WRITE_LIMIT_MS;
   if (repair) {
     await pause(durationMs); // The random duration may or may not be long enough for a failover.
     await repair(roles, idleApps);
@@ -237,7 +253,8 @@ async function runStrike(totals: Tally): Promise<void> {
     const { lost, aside } = rowChecks[index] as (typeof rowChecks)[number];
     const periods = byNode.flatMap((files) => files.get(member.name) ?? []);
     if (periods.length === 0) problemsFound.push(`${member.name} has no write log`);
-    const overlapping = overlaps(periods);
+    const overlapping = overlaps(periods.filter((period) => !isAfterResume(period)));
+    totals.afterResume += overlaps(periods).length - overlapping.length;
     totals.lost += lost.length;
     totals.aside += aside;
     totals.together += overlapping.length;
@@ -249,6 +266,7 @@ async function runStrike(totals: Tally): Promise<void> {
   totals.operations += works.length;
   totals.done += works.length - failed.length;
   totals.rounds += members.length;
+  totals.failoverRounds += members.filter((_, index) => hasFailover(index)).length;
   totals.by[name] = (totals.by[name] ?? 0) + members.length;
   print(`; checked after ${seconds()}\n`);
   expect(problemsFound).toEqual([]);

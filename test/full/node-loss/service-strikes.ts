@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { degradeNetwork, exhaustMemory, pauseMachine, stallDisk, starveCpu } from '../../../lab/degrade.ts';
 import * as lab from '../../../lab/lab.ts';
 import { eventually, must } from '../../e2e/support.ts';
 import { createLaptop } from '../../e2e/up/laptop.ts';
@@ -90,6 +91,15 @@ const disturbsMaster =
     await expectEveryRow(cluster, [...cluster.clients.keys()]);
   };
 
+/** Like `disturbsMaster`, for a fault of 1 s up to `longestMs` that must not restart a container either. */
+const slowsMaster =
+  (fault: (node: string, ms: number) => Promise<unknown>, longestMs = 20_000): NodeStrike =>
+  async (cluster, random) => {
+    const before = await containerStarts(cluster);
+    await disturbsMaster((node) => fault(node, 1_000 + random() * (longestMs - 1_000)))(cluster, random);
+    expect(await containerStarts(cluster)).toEqual(before);
+  };
+
 /** The strikes that hit a node's services, or hit the node at a bad moment. */
 export const SERVICE_STRIKES: Record<string, NodeStrike> = {
   "the Consul leader's agent is dead": async (cluster) => killAgents(cluster, [await cluster.consulLeader()]),
@@ -128,11 +138,23 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
 
   'the peer is restarted': disturbsMaster((node) => must(node, 'docker', 'restart', 'covey-peer')),
   'Docker is restarted': disturbsMaster(faults.restartDocker),
-  'the peer stalls on an overloaded node': disturbsMaster(async (node, random) => {
+  'the peer stalls on an overloaded node': slowsMaster(async (node, ms) => {
     await faults.hangPeer(node);
-    await pause(6_000 + random() * 9_000); // The duration of the stall.
+    await pause(5_000 + ms); // The duration of the stall.
     await faults.resumeProcesses(node);
-  }),
+  }, 10_000),
+
+  'a VM is paused': slowsMaster(pauseMachine),
+  // A longer silence looks like a lost node.
+  'a VM is paused silently': slowsMaster((node, ms) => pauseMachine(node, ms, { isSilent: true }), 6_000),
+  'a node is starved of CPU': slowsMaster(starveCpu),
+  'every node is starved of CPU': slowsMaster((_, ms) =>
+    Promise.all(FIVE_NODES.map((node) => starveCpu(node, ms))),
+  ),
+  'a node runs out of memory': slowsMaster(exhaustMemory),
+  // A store that hangs for longer is treated as broken.
+  'a disk stalls': slowsMaster(stallDisk, 9_000),
+  'the network is slow and loses packets': slowsMaster((_, ms) => degradeNetwork(ms)),
 
   'the master dies during a build': async (cluster, random) => {
     const node = await masterOf(cluster, APP.built);
