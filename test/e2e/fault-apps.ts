@@ -45,8 +45,7 @@ volumes:
 `;
 
 /**
- * Deploys an app with `covey up`. It has no automatic failover, which may lose the latest writes by
- * design. test/full/node-loss covers that.
+ * Deploys an app with the defaults of `covey up`, which include automatic failover.
  * @param name only letters, so that it is also the name of the compose project
  */
 export async function upFaultApp(name: string): Promise<FaultApp> {
@@ -54,7 +53,7 @@ export async function upFaultApp(name: string): Promise<FaultApp> {
   const published = await publish(name, { compose: WEB_AND_STORE });
   await removeApp(name);
   const settings = ['--name', name, '--branch', 'master', '--domain', `${host}=web:8000`];
-  const placement = ['--master', 'node1', '--slave', 'node2', '--no-failover'];
+  const placement = ['--master', 'node1', '--slave', 'node2'];
   await must('node3', 'covey', 'up', published.http, ...settings, ...placement, '--yes', '--wait');
   return {
     app: { ...published, name, project: projectOf(name) },

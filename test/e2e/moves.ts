@@ -4,6 +4,7 @@ import * as lab from '../../lab/lab.ts';
 import { keysBelow } from './consul-keys.ts';
 import type { FaultApp } from './fault-apps.ts';
 import { arm, disarm } from './fault-injection.ts';
+import { doneSince, missingRows, rowsInSnapshots } from './fleet.ts';
 import { expectRoles, type Roles } from './placement.ts';
 import { SITUATIONS, type SituationName } from './situations.ts';
 import {
@@ -186,9 +187,12 @@ export async function movingApp({ app, host, containers, move, remove }: FaultAp
     third: 'node3',
   });
 
-  /** Runs a command, and injects `fault` at the start of `step`. Returns once the cluster has recovered. */
+  /**
+   * Runs a command, and injects `fault` at the start of `step`. Returns whether the app has failed
+   * over, once the cluster has recovered.
+   */
   async function runWithFault(command: string[], step: StepName | PartialStepName, fault: FaultName) {
-    const roles = rolesNow();
+    const [roles, startedAt] = [rolesNow(), Date.now()];
     const [kind, role] = step.split('@') as [string, keyof Roles];
     const { strike, repair } = FAULTS[fault];
     const mode = fault === 'the step fails' ? 'fail' : 'wait';
@@ -211,7 +215,34 @@ export async function movingApp({ app, host, containers, move, remove }: FaultAp
       await disarm(roles.third);
     }
     await waitUntilIdle([app]);
+    await readNotes();
+    const hasFailedOver = (await doneSince(startedAt)).some((each) => each.takeover && each.app === app.name);
+    if (hasFailedOver) await recoverFromFailover();
     await expectIntact();
+    return hasFailedOver;
+  }
+
+  /**
+   * Checks that a snapshot has the notes that the failover has replaced, and makes the previous master
+   * the slave.
+   */
+  async function recoverFromFailover(): Promise<void> {
+    const replaced = missingRows([...acknowledged], await readNotes());
+    await eventually(
+      async () => missingRows(replaced, await rowsInSnapshots(app.project, NODES)),
+      (missing) => missing.length === 0,
+      60_000,
+      1_000,
+    );
+    for (const note of replaced) acknowledged.delete(note);
+    const current = await record(app.name);
+    master = current?.master as NodeName;
+    const { old, next } = rolesNow();
+    if (current?.slave !== next)
+      await must('node3', 'covey', 'move', app.name, '--to', old, '--slave', next, '--wait');
+    console.log(
+      `${app.name} has failed over to ${master}. Only a snapshot has ${replaced.length} of its notes.`,
+    );
   }
 
   const idOfStore = () => must(master, 'docker', 'inspect', '--format', '{{.Id}}', `${app.project}-store-1`);
@@ -241,17 +272,18 @@ export async function movingApp({ app, host, containers, move, remove }: FaultAp
     },
     /**
      * Like `survive`, for a deploy that replaces only the web service of an app from `covey up`. The
-     * app must then serve the release that its record names, and the store must keep its container.
+     * app must then serve the release that its record names, and only a failover may replace the store's container.
      */
     async survivePartialDeploy(step: PartialStepName, fault: FaultName): Promise<void> {
       const [store, before, old] = [await idOfStore(), await servedRound(), await record(app.name)];
       const round = `${++rounds}`;
       const command = ['env', 'set', app.name, `ROUND=${round}`];
-      await runWithFault(command, step, fault);
+      const hasFailedOver = await runWithFault(command, step, fault);
+      const keptStore = hasFailedOver ? await idOfStore() : store;
       const isCommitted = (await record(app.name))?.deploy_id !== old?.deploy_id;
       expect(await servedRound()).toBe(isCommitted ? round : before);
       await must('node3', 'covey', ...command, '--wait');
-      expect([await servedRound(), await idOfStore()]).toEqual([round, store]);
+      expect([await servedRound(), await idOfStore()]).toEqual([round, keptStore]);
       await expectIntact();
     },
     /** Puts the running app through a situation while its client writes, and checks its data. */
@@ -274,18 +306,21 @@ export async function movingApp({ app, host, containers, move, remove }: FaultAp
     },
   };
 
-  /**
-   * Checks that the app runs only on its master, has every acknowledged note, and left nothing on
-   * other nodes.
-   */
-  async function expectIntact(): Promise<void> {
+  async function readNotes(): Promise<string> {
     const page = await eventually(
       () => requestVia('node3', { host, path: '/notes', ca }),
       ({ status }) => status === 200,
       120_000,
     );
-    const stored = new Set(page.body.split('\n').map((line) => line.replace('text=', '')));
-    lost = [...acknowledged].filter((note) => !stored.has(note));
+    return page.body;
+  }
+
+  /**
+   * Checks that the app runs only on its master, has every acknowledged note, and left nothing on
+   * other nodes.
+   */
+  async function expectIntact(): Promise<void> {
+    lost = missingRows([...acknowledged], await readNotes());
     expect(lost).toEqual([]);
     await expectRoles(app, containers);
   }
