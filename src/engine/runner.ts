@@ -1,6 +1,7 @@
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
+import { timeoutSignal } from '../lib/timeout.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { ReportStepProgress } from './actions/action.ts';
 import { stepKindOf } from './actions/table.ts';
@@ -196,7 +197,7 @@ export async function undoSteps(
     reportState('UNDOING', -1, '');
     try {
       const undone = await options.performer.undo(step, result, {
-        signal: AbortSignal.timeout(options.undoTimeoutMs),
+        signal: timeoutSignal(options.undoTimeoutMs),
         report: (detail, percent = -1) => reportState('UNDOING', percent, detail),
       });
       remarks.push(...undoRemarksOf(undone).map((remark) => `${step.node} ${remark}`));

@@ -10,6 +10,7 @@ import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 import { surveyResult } from '../actions/survey.ts';
 import type { EngineContext } from '../context.ts';
 import { readJournal } from '../journal.ts';
@@ -111,7 +112,7 @@ async function runOnMaster(
   if (!liveMemberNames(await members()).includes(master)) return undefined;
   const step = { id: `${action.kind}@${master}`, node: master, title, afterCommit: false, action };
   const performer = performerFor({ app, id: randomUUID(), fence: lock.fence });
-  const signal = AbortSignal.any([lock.signal, AbortSignal.timeout(timeouts.examine)]);
+  const signal = AbortSignal.any([lock.signal, timeoutSignal(timeouts.examine)]);
   try {
     const result = await runAndReportStep(step, { performer, onChange: () => undefined, signal });
     for (const warning of stepWarningsOf(step, result)) logger.warn({ app }, problemText(warning));

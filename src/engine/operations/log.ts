@@ -14,6 +14,7 @@ import { whileAwakeClock } from '../../lib/clock.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { retry } from '../../lib/retry.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 import { type Journal, lockLostError, newJournalEntry, openJournal } from '../journal.ts';
 import type { Plan } from '../plan.ts';
 import type { OperationRequest } from './request.ts';
@@ -260,7 +261,7 @@ export async function updateHistory(
   { kv, logger, app, guard, key = `${OPERATIONS_PREFIX}${app}` }: HistoryTarget & { key?: string },
   change: (history: readonly PastOperation[]) => PastOperation[],
 ): Promise<boolean> {
-  const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
+  const signal = timeoutSignal(HISTORY_TIMEOUT_MS);
   try {
     const update = (entry: KvEntry | undefined) =>
       formatOperations(change(entry ? parseHistoryOrEmpty(key, entry.value, logger) : []));
@@ -288,7 +289,7 @@ function parseHistoryOrEmpty(key: string, value: string, logger: Logger): PastOp
  * Never rejects.
  */
 export async function removeOldHistories({ kv, logger }: { kv: Kv; logger: Logger }): Promise<void> {
-  const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
+  const signal = timeoutSignal(HISTORY_TIMEOUT_MS);
   try {
     const histories = (await kv.list(OPERATIONS_PREFIX, { signal })).map(({ key, modifyIndex }) => ({
       app: key.slice(OPERATIONS_PREFIX.length),

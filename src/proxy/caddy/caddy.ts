@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 import { defaultCaddyPaths } from '../../render/caddy.ts';
 import { restoreBraces } from '../../render/caddyfile/braces.ts';
 import { awaitBoth } from '../await-both.ts';
@@ -147,7 +148,7 @@ export function createCaddy({
 
   const callAdapt = async (caddyfile: string) => {
     const text = { type: 'text/caddyfile', text: caddyfile };
-    const response = await callCaddyAdmin(paths.admin, '/adapt', AbortSignal.timeout(LOAD_TIMEOUT_MS), text);
+    const response = await callCaddyAdmin(paths.admin, '/adapt', timeoutSignal(LOAD_TIMEOUT_MS), text);
     return { ...response, body: restoreBraces(response.body) };
   };
 
@@ -168,7 +169,7 @@ export function createCaddy({
   };
 
   const removeStaleSockets = async () => {
-    const running = await runningSlot(AbortSignal.timeout(LOAD_TIMEOUT_MS));
+    const running = await runningSlot(timeoutSignal(LOAD_TIMEOUT_MS));
     // Caddy may have restarted with an older configuration than the one that it last served.
     if (running) sockets.switchTo(running);
     // Until Caddy opens the next slot, all sockets except the running ones are stale.
@@ -196,7 +197,7 @@ export function createCaddy({
   const send = async (desired: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
     const { hasIdleLimits } = await prepared;
     const trustedProxies = trusted();
-    const signal = AbortSignal.timeout(LOAD_TIMEOUT_MS);
+    const signal = timeoutSignal(LOAD_TIMEOUT_MS);
     const slot = newSocketSlot();
     const asides = { run: containerDirectory, pages };
     const config = prepareCaddyConfig(desired, {

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { CoveyError } from '../../lib/errors.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 
 /**
  * Sends one line to an HAProxy command socket and returns the response.
@@ -14,7 +15,7 @@ export type HaproxyCommand = (line: string, signal: AbortSignal, timeoutMs?: num
 export function createHaproxyCommand(path: string): HaproxyCommand {
   return (line, signal, timeoutMs = 5_000) =>
     new Promise((resolve, reject) => {
-      const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+      const deadline = AbortSignal.any([signal, timeoutSignal(timeoutMs)]);
       const fail = (cause: unknown) =>
         reject(
           new CoveyError('unavailable', `HAProxy is not responding on ${path}.`, {

@@ -3,6 +3,7 @@ import { CLUSTER_NETWORK, proxyNetworkOf } from '../../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../../app/definition/sites.ts';
 import { isDatabasePort } from '../../../app/settings/routes/known-images.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
+import { timeoutSignal } from '../../../lib/timeout.ts';
 import type { StepResults } from '../../results.ts';
 import { canonicalContainerName } from '../container-names.ts';
 import { defineNodeStep } from '../kind.ts';
@@ -101,7 +102,7 @@ export async function measureBaseline(
   target: UpstreamRequests,
   stepSignal: AbortSignal,
 ): Promise<Baseline> {
-  const signal = AbortSignal.any([stepSignal, AbortSignal.timeout(BASELINE_TIMEOUT_MS)]);
+  const signal = AbortSignal.any([stepSignal, timeoutSignal(BASELINE_TIMEOUT_MS)]);
   const databases = containers.filter(isRunningService).map(async (container) => {
     const database = databaseOf(container);
     return database ? [[container.service, await acceptsClients(database, signal)] as const] : [];

@@ -3,6 +3,7 @@ import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { timeoutSignal } from '../../../lib/timeout.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
 
@@ -15,7 +16,7 @@ export async function lookUpArchitecture(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)]);
+    const deadline = AbortSignal.any([signal, timeoutSignal(LOOKUP_TIMEOUT_MS)]);
     return (await peer(node).Hello({}, { signal: deadline })).architecture || undefined;
   } catch {
     signal.throwIfAborted();

@@ -25,6 +25,7 @@ import { planReplicaCopy } from '../../../engine/planner/replica.ts';
 import { slaveChangeWarnings } from '../../../engine/planner/warnings.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { timeoutSignal } from '../../../lib/timeout.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { separationWarnings } from '../../../placement/sharing.ts';
 import { checkArchitectures } from '../deploy/architectures.ts';
@@ -177,7 +178,7 @@ async function attemptChange(deps: EngineContext, request: ReplicaRequest, chang
     kind: 'replica',
     wait: false,
     // The commit itself ends the job of an automatic rebuild, which aborts the request's signal.
-    signal: AbortSignal.timeout(COMMIT_TIMEOUT_MS),
+    signal: timeoutSignal(COMMIT_TIMEOUT_MS),
     emit: (progress) => emit(progress.outcome ? { outcome: { ...progress.outcome, sentBytes } } : progress),
   };
   await runOperation(deps, commitRequest, async (operation) => {
