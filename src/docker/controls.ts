@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { z } from 'zod';
+import { toleratesStalls } from '../lib/stalls.ts';
 import { stopGraceSecondsOf } from './compose/timeouts.ts';
 import { type DockerCallOptions, ignoreDockerStatus, type RunDockerRequest } from './docker-call.ts';
 import { runPreStop } from './pre-stop.ts';
@@ -104,7 +105,7 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
           graceSeconds === undefined
             ? stopGraceSecondsOf(await call(`inspect container ${id}`, options, inspect)) +
               STOP_MARGIN_SECONDS
-            : graceSeconds + 30;
+            : graceSeconds + (toleratesStalls() ? STOP_MARGIN_SECONDS : 30);
         const work = (abortSignal: AbortSignal) =>
           container.stop({
             abortSignal,

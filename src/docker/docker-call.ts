@@ -3,6 +3,8 @@ import type Docker from 'dockerode';
 import { abortError } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import { toleratesStalls } from '../lib/stalls.ts';
+import { startTimeout } from '../lib/timeout.ts';
 import type { AddressPool } from './address-pools.ts';
 
 export type DockerRequest<T> = (abortSignal: AbortSignal) => Promise<T>;
@@ -11,7 +13,10 @@ export interface DockerCallOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** Runs one Docker request with a signal and a timeout. `action` describes it in error messages. */
+/**
+ * Runs one Docker request with a signal and a timeout. `action` describes it in error messages. In an
+ * operation, the default timeout is extended while Docker is only slow. An explicit one is not.
+ */
 export type RunDockerRequest = <T>(
   action: string,
   options: DockerCallOptions | undefined,
@@ -19,21 +24,50 @@ export type RunDockerRequest = <T>(
   timeoutMs?: number,
 ) => Promise<T>;
 
+/** How long an operation waits for one request while Docker responds to others. */
+const SLOW_REQUEST_LIMIT_MS = 10 * 60_000;
+
+interface RequestLimits {
+  socket: string;
+  signal: AbortSignal | undefined;
+  timeoutMs: number;
+  /**
+   * Returns whether Docker responds at all. Within `tolerateStalls`, the timeout then starts again.
+   * Omit it if the timeout is a rule, as for a command in a container.
+   */
+  isAlive?: (() => Promise<boolean>) | undefined;
+}
+
 /** Runs a request with a timeout and translates its errors. `cause` retains the `statusCode`. */
 export async function callDocker<T>(
   action: string,
-  { socket, signal, timeoutMs }: { socket: string; signal: AbortSignal | undefined; timeoutMs: number },
+  { socket, signal, timeoutMs, isAlive }: RequestLimits,
   work: DockerRequest<T>,
 ): Promise<T> {
   if (signal?.aborted) throw abortError(signal, `The Docker request to ${action}`);
-  const deadline = AbortSignal.timeout(timeoutMs);
+  const deadline = new AbortController();
+  let allowedMs = timeoutMs;
+  let isFinished = false;
+  async function onTimeout(): Promise<void> {
+    const mayExtend = allowedMs < SLOW_REQUEST_LIMIT_MS && toleratesStalls() && (await isAlive?.());
+    if (isFinished) return;
+    if (!mayExtend) return deadline.abort();
+    allowedMs += timeoutMs;
+    stopTimer = startTimeout(timeoutMs, onTimeout);
+  }
+  let stopTimer = startTimeout(timeoutMs, onTimeout);
   try {
-    return await work(signal ? AbortSignal.any([signal, deadline]) : deadline);
+    return await work(signal ? AbortSignal.any([signal, deadline.signal]) : deadline.signal);
   } catch (error) {
     if (signal?.aborted) throw abortError(signal, `The Docker request to ${action}`);
-    if (deadline.aborted)
-      throw new CoveyError('timeout', `Docker did not ${action} within ${timeoutMs / 1000} s.`);
+    if (deadline.signal.aborted)
+      throw new CoveyError('timeout', `Docker did not ${action} within ${allowedMs / 1000} s.`, {
+        hint: "The server may be overloaded, or its disk may be slow. Check the node's load, then try again.",
+      });
     throw dockerError(action, socket, error);
+  } finally {
+    isFinished = true;
+    stopTimer();
   }
 }
 

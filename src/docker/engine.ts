@@ -6,6 +6,7 @@ import { type ContainerControls, createContainerControls } from './controls.ts';
 import {
   callDocker,
   type DockerCallOptions,
+  type DockerRequest,
   fetchDockerInfo,
   ignoreDockerStatus,
   type RunDockerRequest,
@@ -102,12 +103,26 @@ export interface Engine
   runtimes(options?: DockerCallOptions): Promise<string[]>;
 }
 
+const REQUEST_TIMEOUT_MS = 30_000;
+const PING_TIMEOUT_MS = 5_000;
+
 const MISSING_IMAGE = `sha256:${'0'.repeat(64)}`;
 
 export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket?: string } = {}): Engine {
   const docker = new Docker({ socketPath: socket });
-  const call: RunDockerRequest = (action, options, work, timeoutMs = 30_000) =>
-    callDocker(action, { socket, signal: options?.signal, timeoutMs }, work);
+  const ping: DockerRequest<void> = async (abortSignal) => {
+    // The library's types have no options here, but it accepts them.
+    await (docker as unknown as { ping(o: object): Promise<unknown> }).ping({ abortSignal });
+  };
+  const isAlive = () =>
+    callDocker('respond', { socket, signal: undefined, timeoutMs: PING_TIMEOUT_MS }, ping).then(
+      () => true,
+      () => false, // The request that is waiting reports its own timeout.
+    );
+  const call: RunDockerRequest = (action, options, work, timeoutMs) => {
+    const limit = timeoutMs === undefined ? { timeoutMs: REQUEST_TIMEOUT_MS, isAlive } : { timeoutMs };
+    return callDocker(action, { socket, signal: options?.signal, ...limit }, work);
+  };
 
   const earlyHealth = createEarlyHealth(docker, call);
   const list: typeof listContainers = async (...args) => earlyHealth.apply(await listContainers(...args));
@@ -219,11 +234,7 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
       }
     },
 
-    ping: (options) =>
-      call('respond', options, async (abortSignal) => {
-        // The library's types have no options here, but it accepts them.
-        await (docker as unknown as { ping(o: object): Promise<unknown> }).ping({ abortSignal });
-      }),
+    ping: (options) => call('respond', options, ping),
 
     version: (options) =>
       call('report its version', options, async (abortSignal) => {

@@ -8,6 +8,7 @@ import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { StepRequest__Output } from '../../generated/covey/v1/StepRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Faults } from '../../lib/faults.ts';
+import { tolerateStalls } from '../../lib/stalls.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 
 export interface StepDeps {
@@ -25,7 +26,7 @@ export interface StepDeps {
 export function runStepHandler(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
   return createStepHandler(deps, false, async (action, _result, options) => {
     await deps.faults.reach(`run:${action.kind}`, options.signal);
-    const result = await deps.actions.run(action, options);
+    const result = await tolerateStalls(options.signal, () => deps.actions.run(action, options));
     await deps.faults.reach(`ran:${action.kind}`, options.signal);
     return result;
   });

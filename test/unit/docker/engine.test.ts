@@ -3,6 +3,7 @@ import { createServer as createHttpServer, type ServerResponse } from 'node:http
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseContainer } from '../../../src/docker/containers.ts';
@@ -10,6 +11,7 @@ import { callDocker, dockerError } from '../../../src/docker/docker-call.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { splitImageName } from '../../../src/docker/images/image-name.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { tolerateStalls } from '../../../src/lib/stalls.ts';
 
 let dir: string;
 beforeEach(async () => {
@@ -333,6 +335,31 @@ describe('dockerError', () => {
     expect(dockerError('do it', '/s', thrown)).toMatchObject({
       code,
       message: expect.stringContaining(message),
+    });
+  });
+});
+
+describe('a request that takes longer than its timeout', () => {
+  const { signal } = new AbortController();
+  const slowRequest = (isAlive: boolean) =>
+    callDocker('start', { socket: 's', signal, timeoutMs: 20, isAlive: async () => isAlive }, (abortSignal) =>
+      delay(300, 'started', { signal: abortSignal }),
+    );
+
+  it('continues in an operation while Docker responds to others', async () => {
+    expect(await tolerateStalls(signal, () => slowRequest(true))).toBe('started');
+  });
+
+  it.each([
+    [
+      'in an operation if Docker does not respond at all',
+      () => tolerateStalls(signal, () => slowRequest(false)),
+    ],
+    ['outside of an operation', () => slowRequest(true)],
+  ])('fails %s', async (_, request) => {
+    await expect(request()).rejects.toMatchObject({
+      code: 'timeout',
+      hint: expect.stringContaining('overloaded'),
     });
   });
 });
