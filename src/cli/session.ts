@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
+import { STALL_LIMIT_MS } from '../lib/stalls.ts';
 import { onStopSignal } from '../lib/stop-signal.ts';
 import { connectToPeer, type PeerConnection } from '../rpc/connection.ts';
 import { formatPeerTarget, type PeerTarget } from '../rpc/dial.ts';
@@ -98,7 +99,7 @@ export async function connectToServingPeer(
   }
   for await (const target of allTargets()) {
     tried.push(target);
-    const connection = connectToPeer(target, { tls });
+    const connection = connectToPeer(target, { tls, times: { call: STALL_LIMIT_MS } });
     try {
       const state = await checkPeerHealth(connection, signal);
       if (state === 'SERVING') {

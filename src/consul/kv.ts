@@ -14,6 +14,7 @@ import {
   kvItemsSchema,
   toKvEntry,
 } from './kv-entries.ts';
+import { retryWhileConsulStalls } from './stall-retry.ts';
 
 export type { KvEntry };
 
@@ -60,7 +61,7 @@ export interface Kv {
 export function createKv(consul: ConsulClient, { dampsEmptyWatches = false } = {}): Kv {
   const { kv } = consul.raw;
 
-  const get: Kv['get'] = async (key, { signal, consistent } = {}) => {
+  const getOnce: Kv['get'] = async (key, { signal, consistent } = {}) => {
     if (pathSafePrefix(validKey(key)) !== key) {
       const found = await readByTransaction(consul, key, { signal, ...consistencyOptions(consistent) });
       return found && decodeKvItem(found);
@@ -71,13 +72,18 @@ export function createKv(consul: ConsulClient, { dampsEmptyWatches = false } = {
     return body === undefined ? undefined : toKvEntry(kvItemSchema.parse(body));
   };
 
-  const list: Kv['list'] = async (prefix, { signal, consistent } = {}) => {
+  const listOnce: Kv['list'] = async (prefix, { signal, consistent } = {}) => {
     const { body } = await consul.call(
       (o) => kv.get({ ...o, ...consistencyOptions(consistent), key: pathSafePrefix(prefix), recurse: true }),
       { signal },
     );
     return withPrefix(kvItemsSchema.parse(body ?? []).map(toKvEntry), prefix);
   };
+
+  const get: Kv['get'] = (key, options) =>
+    retryWhileConsulStalls(() => getOnce(key, options), options?.signal);
+  const list: Kv['list'] = (prefix, options) =>
+    retryWhileConsulStalls(() => listOnce(prefix, options), options?.signal);
 
   // Writes use transactions, because only those return the index of the write.
   const cas: Kv['cas'] = async (key, value, index, signal) => {

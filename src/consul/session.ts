@@ -27,10 +27,16 @@ export interface ConsulSessionOptions {
   signal?: AbortSignal | undefined;
 }
 
-// Consul expires a session after up to twice its TTL, and restarts the timer after a leader change.
-// A dead holder is therefore noticed after 15 to 30 s.
+// Consul expires a session after twice its TTL (`SessionTTLMultiplier`), and restarts the timer after
+// a leader change. A dead holder is therefore noticed after about 30 s.
 const TTL_S = 15;
-const RENEW_EVERY_MS = (TTL_S / 3) * 1000;
+
+/** The holder gives the session up shortly before Consul does, and not after a pause that Consul tolerates. */
+const LOST_AFTER_S = 2 * TTL_S - 2;
+
+/** This leaves 5 s for a renewal after a pause of 20 s. */
+const RENEW_EVERY_MS = 3_000;
+const RENEW_TIMEOUT_MS = 5_000;
 const RETRY_MS = 500;
 const never = new AbortController().signal;
 
@@ -58,16 +64,17 @@ export async function openConsulSession(
   // Measure from before the request. Consul's timer starts later, so ours expires first.
   const extend = (sentAt: number) => {
     clearTimeout(deadline);
-    const remainingMs = sentAt + TTL_S * 1000 - performance.now();
+    const remainingMs = sentAt + LOST_AFTER_S * 1000 - performance.now();
     // A renewal may complete just as the session is closed.
     if (closed.signal.aborted) return;
     deadline = setTimeout(() => lose(expiredReason, lastError), Math.max(0, remainingMs));
   };
-  const expiredReason = `it was not renewed for ${TTL_S} s`;
+  const expiredReason = `it was not renewed for ${LOST_AFTER_S} s`;
   const lose = (why: string, cause: CoveyError | undefined) => {
     clearTimeout(deadline);
     closed.abort();
-    const hint = 'Check the cluster with `docker exec covey-consul consul members`, then try again.';
+    const hint =
+      'This node or Consul may have been overloaded or paused. Check the cluster with `docker exec covey-consul consul members`, then try again.';
     const message = joinSentences([`Lost the Consul session "${name}": ${why}.`, cause?.message ?? '']);
     lost.abort(new CoveyError('unavailable', message, { cause, hint }));
   };
@@ -82,10 +89,12 @@ export async function openConsulSession(
       if (closed.signal.aborted) return;
       const started = performance.now();
       try {
-        const callOptions = { signal: closed.signal, timeoutMs: RENEW_EVERY_MS, urgent: true };
+        const callOptions = { signal: closed.signal, timeoutMs: RENEW_TIMEOUT_MS, urgent: true };
         await consul.call((o) => consul.raw.session.renew({ ...o, id }), callOptions);
         extend(started);
-        delayMs = RENEW_EVERY_MS;
+        lastError = undefined;
+        // A response from before a pause leaves little time for the next renewal.
+        delayMs = Math.max(0, started + RENEW_EVERY_MS - performance.now());
       } catch (error) {
         if (closed.signal.aborted) return;
         lastError = asCoveyError(error);

@@ -3,8 +3,11 @@ import { type OperationDraft, operationDraft } from '../app/history.ts';
 import { JOURNAL_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import type { Lock } from '../consul/lock.ts';
-import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { retryWhileConsulStalls } from '../consul/stall-retry.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
+import { STALL_LIMIT_MS } from '../lib/stalls.ts';
+import { timeoutSignal } from '../lib/timeout.ts';
 import { actionSchema, stepKindOf } from './actions/table.ts';
 import { operationName, type Plan, type Step } from './plan.ts';
 
@@ -17,7 +20,7 @@ const stepSchema = z.object({
   app: z.string().optional(),
 });
 
-const READ_TIMEOUT_MS = 10_000;
+const READ_TIMEOUT_MS = STALL_LIMIT_MS;
 
 /** The progress of an operation, stored for the next holder of the app's lock. */
 const entrySchema = z.object({
@@ -217,7 +220,9 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
     const next = { ...desired, revision: current.revision + 1 };
     const value = JSON.stringify(next);
     isWritten = true; // even if no response arrives
-    const written = await kv.transaction([guard, { op: 'cas', key, value, index }]);
+    const written = await retryWhileConsulStalls(() =>
+      kv.transaction([guard, { op: 'cas', key, value, index }]),
+    );
     if (!written.ok) return false;
     current = next;
     index = written.indexes.get(key) ?? index;
@@ -227,7 +232,7 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
     if (await writeOnce(desired)) return true;
     // Consul may have applied the previous write although its response was lost. That write cannot
     // be a commit, because a commit does not change the revision.
-    const found = await readJournal(kv, app, AbortSignal.timeout(READ_TIMEOUT_MS));
+    const found = await readJournal(kv, app, timeoutSignal(READ_TIMEOUT_MS));
     if (found?.entry.revision !== current.revision + 1) return false;
     current = { ...current, revision: found.entry.revision };
     index = found.index;
@@ -239,7 +244,7 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
 
   /** Loads the entry that the commit has written. */
   const reread = async (): Promise<void> => {
-    const found = await readJournal(kv, app, AbortSignal.timeout(READ_TIMEOUT_MS));
+    const found = await readJournal(kv, app, timeoutSignal(READ_TIMEOUT_MS));
     if (!found?.entry.committed) throw lockLostError(app);
     current = found.entry;
     index = found.index;
@@ -301,12 +306,7 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
     },
     undone: async ({ id }) => {
       const begun = current.begun.filter((each) => each !== id && !startedInAdvance.includes(each));
-      await write({ ...current, begun }).catch((thrown) => {
-        if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-        // Retry once: clients are waiting for the remaining undos, and a new Consul leader responds
-        // soon.
-        return write({ ...current, begun });
-      });
+      await write({ ...current, begun });
       startedInAdvance = [];
     },
     started: () => startedStepsOf(current).map(({ step }) => step),
@@ -328,12 +328,12 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
         : !current.begun.every((id) => isPrepared(id))),
     close: async () => {
       if (!isWritten) return;
-      const removed = await kv.transaction([guard, { op: 'delete', key }]);
+      const removed = await retryWhileConsulStalls(() => kv.transaction([guard, { op: 'delete', key }]));
       if (!removed.ok) throw lockLostError(app);
     },
     rewriteIfLost: async ({ key: lock, fence }) => {
       if (isInDoubt) return false;
-      const readOptions = { signal: AbortSignal.timeout(READ_TIMEOUT_MS), consistent: true };
+      const readOptions = { signal: timeoutSignal(READ_TIMEOUT_MS), consistent: true };
       const [lockEntry, journalEntry] = [await kv.get(lock, readOptions), await kv.get(key, readOptions)];
       // An entry from a backup was written before this lock was acquired.
       const isNew = (found: KvEntry | undefined) => found !== undefined && found.modifyIndex >= fence;

@@ -24,6 +24,7 @@ export const ERROR_REASONS = [
   'template-ambiguous',
   'copy-incomplete',
   'rehearsal-failed',
+  'no-response',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 

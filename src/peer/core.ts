@@ -5,7 +5,7 @@ import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
 import { cachedPeers, nodesWithout } from '../cluster/node-support.ts';
-import type { ClusterView, ViewSources } from '../cluster/view.ts';
+import { type ClusterView, liveMemberNames, recordOf, type ViewSources } from '../cluster/view.ts';
 import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
 import { createDockerEngine } from '../docker/engine.ts';
@@ -16,6 +16,7 @@ import { openOutgoingMoves } from '../engine/guards/outgoing-moves.ts';
 import { joinObservers } from '../engine/operations/log.ts';
 import { createOperationTracker, type OperationTracker } from '../engine/operations/operation-tracker.ts';
 import { remotePerformer } from '../engine/operations/remote-steps.ts';
+import { waitingForStalledNodes } from '../engine/operations/stalled-nodes.ts';
 import { tlsPathsOf } from '../handlers/certificates/renewal.ts';
 import { type NodeSettings, openNodeSettings } from '../handlers/config/node/apply.ts';
 import type { AssembledPeer, Core } from '../handlers/feature.ts';
@@ -33,6 +34,7 @@ import { createWatched } from '../lib/watched.ts';
 import { LEASE_CONFIRMATION_CAPABILITY, PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
 import { createPeerChannels } from '../rpc/channels.ts';
 import { createPeerClients } from '../rpc/peer-client.ts';
+import { isNodeReachable } from '../rpc/reachability.ts';
 import { openLiveTls } from '../rpc/tls.ts';
 import { openVolumeStore } from '../volumes/store.ts';
 import { checkConfiguredAddress, createAddressResolver } from './address.ts';
@@ -251,7 +253,16 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
       gossip,
       acquire: locks.acquire,
       fenceWithoutLock: locks.fenceWithoutLock,
-      performerFor: (operation) => remotePerformer(cluster.peer, operation),
+      performerFor: (operation) =>
+        waitingForStalledNodes(
+          {
+            node,
+            record: () => recordOf(view(), operation.app),
+            liveNodes: async () => liveMemberNames(await members.list()),
+            isReachable: (other) => isNodeReachable(peers, other),
+          },
+          remotePerformer(cluster.peer, operation),
+        ),
       faults: faultsIn(config.state),
       observer: { operation: (event) => joinObservers(observers(), logger).operation(event) },
       appKeyPrefixes: () => assembled().features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? []),

@@ -1,5 +1,6 @@
 import { type ClientUnaryCall, connectivityState, Metadata, type requestCallback } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { startTimeout } from '../lib/timeout.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import { sendAllRequests } from './backpressure.ts';
 import { type OfferedBulkStream, offerBulkStream, readBulkResponses } from './bulk/client.ts';
@@ -20,8 +21,8 @@ import type { TlsKeys } from './tls.ts';
 export interface CallOptions {
   signal?: AbortSignal;
   /**
-   * The timeout of a unary call in milliseconds, including the time to connect. The default is 10 s
-   * after the connection is established.
+   * The timeout of a unary call in milliseconds, including the time to connect. The default is
+   * `DialTimes.call`.
    */
   deadline?: number;
   /**
@@ -58,7 +59,6 @@ export interface PeerConnection {
   close(): void;
 }
 
-const DEFAULT_DEADLINE_MS = 10_000;
 const DEFAULT_IDLE_TIMEOUT_MS = 15 * 60_000;
 
 /** Returns a connection to a peer. It connects on the first call. Without `tls` it is plaintext. */
@@ -101,7 +101,8 @@ export function connectToPeer(
   const noResponseError = (cause?: unknown) =>
     new CoveyError('unavailable', `${where} did not respond within ${Math.round(waitedMs / 100) / 10} s.`, {
       cause,
-      hint: 'Check that the address is correct, and that the node and its peer are running.',
+      hint: 'Check that the address is correct, and that the node and its peer are running. The server may also be overloaded or paused.',
+      reason: 'no-response',
     });
 
   /**
@@ -147,7 +148,11 @@ export function connectToPeer(
 
   /** Converts the error of a call. After a timeout the channel may be dead, so it is retired. */
   function toCallError(thrown: unknown, client: GrpcChannel, signal: AbortSignal | undefined): CoveyError {
-    if (signal?.aborted) return asCoveyError(signal.reason);
+    if (signal?.aborted) {
+      const reason = asCoveyError(signal.reason);
+      if (reason.code === 'timeout' || reason.reason === 'no-response') retire(client);
+      return reason;
+    }
     if (isCallNeverStarted(thrown)) return noResponseError(thrown);
     const error = fromServiceError(thrown, where);
     if (options.tls?.token !== undefined && error.message.includes('certificate required'))
@@ -182,7 +187,7 @@ export function connectToPeer(
     const { promise, resolve, reject } = Promise.withResolvers<Res>();
     const done: requestCallback<Res> = (error, reply) =>
       error === null && reply !== undefined ? resolve(reply) : reject(error);
-    const options = [metadata, { deadline: until ?? Date.now() + DEFAULT_DEADLINE_MS }, done] as const;
+    const options = [metadata, { deadline: until ?? Date.now() + times.call }, done] as const;
     try {
       using _ = cancelledBy(
         client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, ...options),
@@ -212,17 +217,17 @@ export function connectToPeer(
       isIdle = true;
       running.cancel();
     };
-    const startIdleTimer = () => (idle === 'never' ? undefined : setTimeout(onIdle, idle));
-    let timer = startIdleTimer();
+    const startIdleTimer = () => (idle === 'never' ? undefined : startTimeout(idle, onIdle));
+    let stopIdleTimer = startIdleTimer();
     const responses = bulk
       ? readBulkResponses(bulk, running, { decode: responseDeserialize, where })
       : running;
     try {
       for await (const message of responses) {
         // The time that the consumer spends on a message is not idle time.
-        clearTimeout(timer);
+        stopIdleTimer?.();
         yield message as Res;
-        timer = startIdleTimer();
+        stopIdleTimer = startIdleTimer();
       }
     } catch (thrown) {
       if (!isIdle || signal?.aborted) throw toCallError(thrown, client, signal);
@@ -232,7 +237,7 @@ export function connectToPeer(
         hint: 'Check that the node is running and that the nodes can reach each other, then try again.',
       });
     } finally {
-      clearTimeout(timer);
+      stopIdleTimer?.();
     }
   }
 

@@ -2,6 +2,7 @@ import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, Client, credentials } from '@grpc/grpc-js';
 import { CoveyError } from '../lib/errors.ts';
+import { STALL_LIMIT_MS } from '../lib/stalls.ts';
 import { CLIENT_WINDOW_BYTES } from './flow-control.ts';
 import { certificateIdentity, secureContextOf, type TlsKeys } from './tls.ts';
 
@@ -23,14 +24,20 @@ export interface DialTimes {
   /** The interval between pings. `keepaliveTimeout` limits the wait for each response. */
   keepalive: number;
   keepaliveTimeout: number;
+  /** The default timeout of a unary call, once the connection is established. */
+  call: number;
 }
 
-/** 3 s is ample on a private network. A peer that vanishes without a FIN is noticed within 15 s. */
+/**
+ * 3 s is ample on a private network. A connection outlasts a pause of either machine, so a peer that
+ * vanishes without a FIN is noticed after 25 to 35 s. A caller that needs to know sooner sets a limit.
+ */
 export const DEFAULT_DIAL_TIMES: DialTimes = {
   connect: 3_000,
   greeting: 15_000,
   keepalive: 10_000,
-  keepaliveTimeout: 5_000,
+  keepaliveTimeout: STALL_LIMIT_MS,
+  call: 10_000,
 };
 
 /** gRPC's default of 4 MiB is too small for `covey debug render` with a few thousand apps. */

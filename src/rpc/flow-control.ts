@@ -5,7 +5,7 @@ import type { Http2Session } from 'node:http2';
 
 const DEFAULT_WINDOW_BYTES = 65_535;
 
-/** A client's window is fixed. It takes 4 s at 0.5 Mbit/s, and a ping times out after 5 s. */
+/** A client's window is fixed. It takes 4 s at 0.5 Mbit/s, which delays a ping by as much. */
 export const CLIENT_WINDOW_BYTES = 256 * 1024;
 
 /** This allows 80 MB/s at 50 ms. A stream that is not read buffers up to one window. */

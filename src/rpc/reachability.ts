@@ -1,4 +1,5 @@
 import { connect } from 'node:net';
+import type { PeerDirectory } from './peer-client.ts';
 
 /**
  * Returns whether the machine responds on a TCP port, even by refusing the connection. Never
@@ -14,4 +15,11 @@ export function isMachineReachable(address: string, port: number, timeoutMs = 1_
     resolve(code === 'ECONNREFUSED' || code === 'ECONNRESET'),
   );
   return promise.finally(() => socket.destroy());
+}
+
+/** Like `isMachineReachable`, for a node's peer port. Returns true if its address is unknown. */
+export async function isNodeReachable({ address, port }: PeerDirectory, node: string): Promise<boolean> {
+  // A call to the node reports why it has no address.
+  const found = await address(node).catch(() => undefined);
+  return found === undefined || (await isMachineReachable(found, port));
 }

@@ -2,6 +2,7 @@ import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/gr
 import { asCoveyError, CoveyError, ERROR_REASONS, type ErrorCode } from '../lib/errors.ts';
 import { joinSentences, shortenOutput } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
+import { STALL_HINT } from '../lib/stalls.ts';
 
 export const GRPC_STATUS_BY_CODE: Record<ErrorCode, status> = {
   invalid: status.INVALID_ARGUMENT,
@@ -71,15 +72,22 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
   // grpc-js reports a connection that closes during a call as INTERNAL, for example if a peer dies.
   const isInterrupted = thrown.details.includes('Call ended without gRPC status');
   const fallback = isInterrupted ? 'unavailable' : (CODE_BY_GRPC_STATUS[thrown.code] ?? 'internal');
-  const options =
-    thrown.code === status.UNIMPLEMENTED
-      ? {
-          cause: thrown,
-          hint: 'Run `covey version` to check whether the peer runs another version of covey.',
-        }
-      : { cause: thrown };
+  const options = { cause: thrown, ...explainTransportError(thrown) };
   // The status came from the transport, or from a server that is not a covey peer.
   return new CoveyError(fallback, transportMessage(where, thrown.details), options);
+}
+
+/** Returns the hint and the reason for a status that did not come from covey, if there are any. */
+function explainTransportError({
+  code,
+  details,
+}: ServiceError): Partial<Pick<CoveyError, 'reason'> & { hint: string }> {
+  if (code === status.UNIMPLEMENTED)
+    return { hint: 'Run `covey version` to check whether the peer runs another version of covey.' };
+  // A paused machine does not respond to ARP either.
+  if (/^No connection established.*EHOSTUNREACH/s.test(details))
+    return { hint: STALL_HINT, reason: 'no-response' };
+  return code === status.DEADLINE_EXCEEDED || details === 'Connection dropped' ? { hint: STALL_HINT } : {};
 }
 
 /**

@@ -4,6 +4,7 @@ import { abortError } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import { startTimeout } from '../lib/timeout.ts';
 import {
   checkPeerCertificate,
   DEFAULT_DIAL_TIMES,
@@ -64,16 +65,17 @@ export async function openPeerStream(
   // The socket's owner adds its own listener. An error without any listener would crash the peer.
   socket.on('error', () => undefined);
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  let timer: NodeJS.Timeout | undefined;
+  let stopTimer: (() => void) | undefined;
   const restartTimer = (timeout: number) => {
-    clearTimeout(timer);
-    timer = setTimeout(() => {
+    stopTimer?.();
+    stopTimer = startTimeout(timeout, () => {
       reject(
         new CoveyError('unavailable', `${where} did not respond within ${timeout / 1000} s.`, {
-          hint: 'Check that the node and its peer are running.',
+          hint: 'Check that the node and its peer are running. The server may also be overloaded or paused.',
+          reason: 'no-response',
         }),
       );
-    }, timeout);
+    });
   };
   restartTimer(times.connect);
   socket.once('connect', () => restartTimer(times.greeting));
@@ -84,6 +86,7 @@ export async function openPeerStream(
         ? unsupportedProtocolError(where, protocol)
         : new CoveyError('unavailable', joinSentences([`Cannot connect to ${where}: ${cause.message}`]), {
             cause,
+            reason: (cause as NodeJS.ErrnoException).code === 'EHOSTUNREACH' ? 'no-response' : undefined,
           }),
     );
   signal?.addEventListener('abort', onAbort, { once: true });
@@ -96,7 +99,7 @@ export async function openPeerStream(
     socket.destroy();
     throw thrown;
   } finally {
-    clearTimeout(timer);
+    stopTimer?.();
     signal?.removeEventListener('abort', onAbort);
     socket.off('secureConnect', resolve).off('error', onError);
   }

@@ -3,9 +3,11 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
+import { retryWhileConsulStalls } from '../../consul/stall-retry.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { retry } from '../../lib/retry.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 import type { CoordinatorDeps, CoordinatorOptions, ReportStepProgress } from '../actions/action.ts';
 import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
@@ -91,7 +93,11 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     for (;;) {
       const conditions = quota ? await recheckQuota(deps.kv, app, quota, signal) : [];
       const ops = opsOf();
-      const written = await deps.kv.transaction([...ops, ...conditions], signal);
+      // If an attempt was applied without a response, the next one fails on the journal's index.
+      const written = await retryWhileConsulStalls(
+        () => deps.kv.transaction([...ops, ...conditions], signal),
+        signal,
+      );
       const isStale = ({ op }: { op: number }) => op >= ops.length;
       if (written.ok || conditions.length === 0 || !written.failures.every(isStale)) return written;
     }
@@ -121,7 +127,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   };
 
   const acknowledge = async (signal: AbortSignal): Promise<void> => {
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.timeouts.acknowledge)]);
+    const deadline = AbortSignal.any([signal, timeoutSignal(deps.timeouts.acknowledge)]);
     const expected = { app: committedName, generation, nodes: liveMemberNames(await deps.members()) };
     const unconfirmed = await findUnconfirmedNodes(deps, expected, () => deadline);
     unreachable = unconfirmed.flatMap(({ node, isUnreachable }) => (isUnreachable ? [node] : []));

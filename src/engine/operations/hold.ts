@@ -11,9 +11,11 @@ import {
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
+import { retryWhileConsulStalls } from '../../consul/stall-retry.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { HoldRequest } from '../actions/action.ts';
 import type { EngineContext } from '../context.ts';
@@ -82,7 +84,8 @@ export function createRequestHold(
   /** Writes the hold and returns its index. */
   const write = async (endpoints: HoldEndpoints, state: HoldState, signal: AbortSignal): Promise<number> => {
     const value = formatHold({ ...endpointsOf(endpoints), operation, state });
-    const written = await deps.kv.transaction([lock.guard, { op: 'set', key, value }], signal);
+    const ops: KvOp[] = [lock.guard, { op: 'set', key, value }];
+    const written = await retryWhileConsulStalls(() => deps.kv.transaction(ops, signal), signal);
     if (!written.ok) throw lockLostError(app);
     return written.indexes.get(key) ?? 0;
   };
@@ -99,7 +102,7 @@ export function createRequestHold(
   ) => {
     const { acknowledge, hold } = deps.timeouts;
     const unconfirmed = await findUnconfirmedNodes(deps, { app, generation, nodes }, (node) =>
-      AbortSignal.any([signal, AbortSignal.timeout(required.includes(node) ? acknowledge : hold)]),
+      AbortSignal.any([signal, timeoutSignal(required.includes(node) ? acknowledge : hold)]),
     );
     signal.throwIfAborted();
     return unconfirmed;
@@ -234,7 +237,10 @@ export async function findUnconfirmedNodes(
           ? [{ node, problem: `${node} cannot apply the app's routes: ${error}`, isUnreachable: false }]
           : [];
       } catch (thrown) {
-        const problem = `${node} has not confirmed the app's routes: ${asCoveyError(thrown).message}`;
+        const { code, message } = asCoveyError(thrown);
+        const reason =
+          code === 'timeout' ? 'It did not respond in time, and may be overloaded or paused.' : message;
+        const problem = `${node} has not confirmed the app's routes: ${reason}`;
         return [{ node, problem, isUnreachable: true }];
       }
     }),

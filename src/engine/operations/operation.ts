@@ -7,6 +7,8 @@ import { splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
+import { tolerateStalls } from '../../lib/stalls.ts';
+import { timeoutSignal } from '../../lib/timeout.ts';
 import { waitText } from '../../lib/wait-text.ts';
 import { createWarning, groupWarnings, warningProgress } from '../../lib/warnings.ts';
 import { undoRemarksOf } from '../actions/volume-undo.ts';
@@ -20,7 +22,7 @@ import { createCoordinator } from './coordinate.ts';
 import { dataRiskError } from './data-risk-error.ts';
 import { assertInDeployScope, deployScopeError } from './deploy-scope.ts';
 import { loadDestroyedRevision, restoreKnownRecord } from './known-record.ts';
-import { acquireOperationLocks } from './locks.ts';
+import { acquireOperationLocks, type OperationLocks } from './locks.ts';
 import { isAutomaticOperation, openOperationLog, removeOldHistories } from './log.ts';
 import { assertTenantOwnsApp } from './ownership.ts';
 import { type EmitProgress, emitPlan, emitStep } from './progress.ts';
@@ -72,10 +74,20 @@ export async function runOperation(
   request: OperationRequest,
   body: (operation: AppOperation) => Promise<void>,
 ): Promise<void> {
-  const { app, kind, requestId, emit, dryRun = false, isMasterLost = false } = request;
   const requestedAt = Date.now();
-  const logger = deps.logger.child({ app, operation: kind, request: requestId });
   const locks = await acquireOperationLocks(deps, request);
+  await tolerateStalls(locks.signal, () => runWithLocks(deps, request, { locks, requestedAt }, body));
+}
+
+/** Runs an operation whose locks are held, and releases them. */
+async function runWithLocks(
+  deps: EngineContext,
+  request: OperationRequest,
+  { locks, requestedAt }: { locks: OperationLocks; requestedAt: number },
+  body: (operation: AppOperation) => Promise<void>,
+): Promise<void> {
+  const { app, kind, requestId, emit, dryRun = false, isMasterLost = false } = request;
+  const logger = deps.logger.child({ app, operation: kind, request: requestId });
   const { own, source, performer: remote } = locks;
   const { lock } = own;
   const log = openOperationLog({ ...deps, logger }, request, { lock, begun: requestedAt });
@@ -101,7 +113,7 @@ export async function runOperation(
   };
   const undoPrepared = async (prepared: Step): Promise<void> => {
     try {
-      const deadline = AbortSignal.timeout(deps.timeouts.undo);
+      const deadline = timeoutSignal(deps.timeouts.undo);
       const undone = await remote.undo(prepared, undefined, { signal: deadline, report: () => {} });
       const { node } = prepared;
       const notes = undoRemarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
@@ -222,7 +234,10 @@ export async function runOperation(
     throw failure;
   } finally {
     const isFirst = await log.end(failure, hasLeftovers);
-    await locks.release();
+    // The release is retried in the background, and its failure does not change the outcome.
+    await locks
+      .release()
+      .catch((thrown) => logger.warn(`Cannot release the lock yet: ${asCoveyError(thrown).message}`));
     if (isFirst) await removeOldHistories({ kv: deps.kv, logger });
   }
 }

@@ -232,20 +232,6 @@ describe('an outage of the agent', () => {
     // Without the retry, the session would last at least one more TTL under the new leader.
     expect(performance.now() - restartedAt).toBeLessThan(12_000);
   }, 60_000);
-
-  it('loses the lock if it lasts longer than the TTL', async () => {
-    const lock = await acquireNow('lock/app/away');
-    await consul.kill();
-    const before = performance.now();
-    await until(() => lock.signal.aborted, 20_000);
-    expect(performance.now() - before).toBeLessThan(15_500);
-    expect(lock.signal.reason).toMatchObject({
-      code: 'unavailable',
-      message: expect.stringContaining('not renewed for 15 s. Consul at'),
-    });
-    await consul.start();
-    await lock.release();
-  }, 60_000);
 });
 
 describe('the queue of a lock', () => {

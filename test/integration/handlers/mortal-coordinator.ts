@@ -8,7 +8,8 @@ import { CoveyError } from '../../../src/lib/errors.ts';
 export function mortalCoordinator(kv: Kv, dies = '') {
   const life = { dies, dead: false };
   const assertAlive = () => {
-    if (life.dead) throw new CoveyError('unavailable', 'the coordinator is dead');
+    // A live coordinator would retry after `unavailable`.
+    if (life.dead) throw new CoveyError('failed', 'the coordinator is dead');
   };
   return {
     /** Set `dead` to false to simulate another coordinator that takes over. */

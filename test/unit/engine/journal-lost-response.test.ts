@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { newJournalEntry, openJournal, readJournal } from '../../../src/engine/journal.ts';
 import type { Step } from '../../../src/engine/plan.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { tolerateStalls } from '../../../src/lib/stalls.ts';
 import { fakeKv } from '../../support/fake-kv.ts';
 
 const APP = 'foo_master.12345';
@@ -40,7 +41,7 @@ it('keeps writing after Consul applied a write whose response was lost', async (
   // The app is stopped, so the undo must not fail here.
   await journal.undone(start);
   consul.silent = 1;
-  await journal.undone(stop);
+  await tolerateStalls(new AbortController().signal, () => journal.undone(stop));
   const stored = await readJournal(kv, APP, new AbortController().signal);
   expect(stored?.entry.begun).toEqual([]);
 });

@@ -131,7 +131,7 @@ it.each<[string, Responses, string]>([
   [
     'does not respond',
     { n3: { held: 'silent' } },
-    "n3 has not confirmed the app's routes: The operation was aborted due to timeout. n3 still sends requests to n1, which forwards them.",
+    "n3 has not confirmed the app's routes: It did not respond in time, and may be overloaded or paused. n3 still sends requests to n1, which forwards them.",
   ],
   [
     'rejects the routes',
