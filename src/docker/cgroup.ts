@@ -16,13 +16,11 @@ const MAX_PROCESSES = 4_096;
 /** The period to which a CPU quota applies, in microseconds. */
 const CPU_PERIOD_US = 100_000;
 
-/** The CPU weight of builds. All apps together have 100, so serving requests takes priority. */
-const BUILD_CPU_WEIGHT = 10;
-
 /**
  * Creates the cgroup `name` (`PARENT/NAME`), or updates its limits. A limit that is not specified
  * defaults to half of the machine. All cgroups in `PARENT` together are limited to half of the
- * machine's memory. Returns false if the host's cgroups are not mounted at `root`.
+ * machine's memory. `node/priorities` sets the weights of `PARENT`, as for all builds.
+ * Returns false if the host's cgroups are not mounted at `root`.
  * Errors: `failed`.
  */
 export async function limitCgroup(root: string, name: string, limits: Limits): Promise<boolean> {
@@ -50,7 +48,7 @@ export async function limitCgroup(root: string, name: string, limits: Limits): P
       // Each level must enable the controllers for its children.
       for (const ancestor of [root, path.join(root, parent)])
         await set(ancestor, { 'cgroup.subtree_control': '+cpu +memory +pids' });
-      await set(path.join(root, parent), { 'cpu.weight': BUILD_CPU_WEIGHT, 'memory.max': halfOfMemory });
+      await set(path.join(root, parent), { 'memory.max': halfOfMemory });
       await set(path.join(root, name), {
         'cpu.max': `${quota} ${CPU_PERIOD_US}`,
         'memory.max': Math.floor(memory),
@@ -61,7 +59,6 @@ export async function limitCgroup(root: string, name: string, limits: Limits): P
     }
     // cgroup v1 has a separate hierarchy for each controller.
     if (!entries.includes('memory')) return false;
-    await set(path.join(root, 'cpu', parent), { 'cpu.shares': Math.floor((1_024 * BUILD_CPU_WEIGHT) / 100) });
     await set(path.join(root, 'cpu', name), {
       'cpu.cfs_period_us': CPU_PERIOD_US,
       'cpu.cfs_quota_us': quota,

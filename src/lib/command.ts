@@ -40,6 +40,12 @@ export const baseEnvironment: Readonly<Record<string, string>> = {
   LANG: 'C.UTF-8',
 };
 
+/**
+ * Marks a command and its children as background work. `node/priorities` then gives them less CPU
+ * time and I/O than the apps, and makes them the OOM killer's first choice.
+ */
+export const backgroundEnvironment: Readonly<Record<string, string>> = { IN_COVEY_BACKGROUND: '1' };
+
 const TAIL_LINES = 20;
 
 /** Errors are truncated to 4,000 characters on their way to the user, and the end matters most. */

@@ -15,6 +15,8 @@ export type SendVolumeToNode = (
     snapshot?: string | undefined;
     passing?: boolean | undefined;
     background?: boolean | undefined;
+    /** The app is running, and a later step sends the remaining changes. */
+    isPrecopy?: boolean | undefined;
   },
 ) => Promise<{ snapshot: string; bytes: number }>;
 
@@ -81,6 +83,7 @@ export const sendStep = defineNodeStep({
           ...options,
           ...overrides,
           ...(background && { background }),
+          ...(rounds > 1 && { isPrecopy: true }),
         });
         snapshots[volume] = received.snapshot;
         bytes += received.bytes;

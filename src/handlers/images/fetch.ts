@@ -5,6 +5,7 @@ import type { ImageApi } from '../../docker/images/images.ts';
 import { listLocalLayers, UNCOMPRESSED_LAYER_TYPE } from '../../docker/images/stored-images.ts';
 import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import { formatSize } from '../../lib/bytes.ts';
+import type { CpuPace } from '../../lib/cpu-pace.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
@@ -28,6 +29,8 @@ export interface ImageFetcherDeps {
   /** Opens a stream to a node. The transfer owns the stream from then on. */
   open(node: string, signal: AbortSignal): Promise<Duplex>;
   times?: Partial<LinkTimeouts> | undefined;
+  /** Is awaited after each received chunk. */
+  pace?: CpuPace;
 }
 
 /** How long Docker keeps waiting for the rest of a layer after an interrupted transfer. */
@@ -45,7 +48,7 @@ const COMPRESSED_SPACE_FACTOR = 4;
  * streamed to Docker as they arrive. After an interruption, the unfinished load stays open for a
  * while so that the next attempt can resume it.
  */
-export function createImageFetcher({ engine, free, open, times }: ImageFetcherDeps): {
+export function createImageFetcher({ engine, free, open, times, pace }: ImageFetcherDeps): {
   take: CopyImagesFromNode;
   /** Aborts the loads that interrupted transfers have left open. */
   close(): Promise<void>;
@@ -134,7 +137,7 @@ export function createImageFetcher({ engine, free, open, times }: ImageFetcherDe
         files.some(({ type }) => type !== UNCOMPRESSED_LAYER_TYPE),
       );
       await assertFreeSpace(total * (isCompressed ? COMPRESSED_SPACE_FACTOR : UNCOMPRESSED_SPACE_FACTOR));
-      await streamLayers(link, loader, total, meter);
+      await streamLayers(link, loader, total, meter, pace);
     } catch (thrown) {
       const key = names.join();
       interrupted.set(key, {
@@ -165,13 +168,17 @@ async function streamLayers(
   loader: LayerLoader,
   total: number,
   meter: TransferMeter,
+  pace: CpuPace | undefined,
 ): Promise<void> {
   const { promise: failed, reject } = Promise.withResolvers<never>();
   failed.catch(() => undefined); // The error is thrown below, unless the link fails first.
   const sink = new Writable({
     write: (bytes: Buffer, _encoding, callback) => {
       meter.add(bytes.length);
-      loader.write(bytes).then(() => callback(), callback);
+      loader
+        .write(bytes)
+        .then(() => pace?.(link.signal))
+        .then(() => callback(), callback);
     },
   }).on('error', reject);
   try {

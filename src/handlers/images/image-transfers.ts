@@ -6,6 +6,7 @@ import { assertRetainedImageName, retainedImageId } from '../../docker/images/im
 import { type LayerArchive, readStoredImage, type StoredImage } from '../../docker/images/stored-images.ts';
 import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
+import { paceBulkWork } from '../../lib/cpu-pace.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, type PeerDirectory } from '../../rpc/peer-client.ts';
@@ -27,6 +28,7 @@ export function startImageTransfers(deps: {
   const { engine, port, address, tls, pace, logger } = deps;
   const fetcher = createImageFetcher({
     engine,
+    pace: paceBulkWork,
     free: async () => (await readDockerDisk(engine)).available,
     async open(name, signal) {
       const host = await addressOf(name, address);

@@ -11,7 +11,7 @@ import {
   okFinding,
   warningFinding,
 } from '../../lib/check.ts';
-import { runCommand } from '../../lib/command.ts';
+import { backgroundEnvironment, runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
@@ -158,8 +158,9 @@ export function checkDiskQuota(tenant: string, { use, limits }: Measurement): Fi
  */
 export async function diskUsageOf(directories: readonly string[], signal: AbortSignal): Promise<number> {
   if (directories.length === 0) return 0;
-  const du = ['du', '--summarize', '--total', '--block-size=1', '--', ...directories];
-  const { stdout } = await runCommand('nice', ['-n', '19', ...du], {
+  const args = ['--summarize', '--total', '--block-size=1', '--', ...directories];
+  const { stdout } = await runCommand('du', args, {
+    env: backgroundEnvironment,
     signal,
     accept: [0, 1],
     timeoutMs: MEASURE_TIMEOUT_MS,

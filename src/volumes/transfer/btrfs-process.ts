@@ -3,6 +3,7 @@ import { execa, type Result } from 'execa';
 import { assertCommandSucceeded, lastLines, streamSettings } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
+import { transferEnvironment } from './priority.ts';
 import type { StreamVersion } from './stream-version.ts';
 
 /** A running btrfs command. */
@@ -45,6 +46,7 @@ export function startBtrfsFindNew(
 function startReading(args: string[], label: string, signal: AbortSignal): BtrfsProcess<Readable> {
   const child = execa('btrfs', args, {
     ...streamSettings,
+    env: transferEnvironment(),
     cancelSignal: signal,
     stdin: 'ignore',
     buffer: { stdout: false, stderr: true },
@@ -61,6 +63,7 @@ function startReading(args: string[], label: string, signal: AbortSignal): Btrfs
 export function startBtrfsReceive(directory: string, signal: AbortSignal): BtrfsProcess<Writable> {
   const child = execa('btrfs', ['receive', '-q', directory], {
     ...streamSettings,
+    env: transferEnvironment(),
     cancelSignal: signal,
     stdin: 'pipe',
     stdout: 'ignore',

@@ -1,5 +1,31 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { backgroundEnvironment, baseEnvironment } from '../../lib/command.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { RateLimiter } from './rate-limiter.ts';
+
+/** The start of the operation ID of a scheduled replication. Its receiver gets no other sign of it. */
+export const REPLICATION_ID_PREFIX = 'replicate-';
+
+const currentTransfer = new AsyncLocalStorage<{ yields: boolean }>();
+
+/** Runs a transfer whose btrfs commands have the priority of an app, until it calls `yieldToApps`. */
+export const withOwnPriority = <T>(transfer: () => Promise<T>): Promise<T> =>
+  currentTransfer.run({ yields: false }, transfer);
+
+/** Makes the later btrfs commands of this transfer background work. No stopped app may be waiting for them. */
+export function yieldToApps(): void {
+  const transfer = currentTransfer.getStore();
+  if (transfer) transfer.yields = true;
+}
+
+export const isScheduledReplication = (mandate: { fence: number | null; operation: string }): boolean =>
+  mandate.fence === null && mandate.operation.startsWith(REPLICATION_ID_PREFIX);
+
+/** Returns the environment for a btrfs command of the calling transfer. */
+export const transferEnvironment = (): Record<string, string> => ({
+  ...baseEnvironment,
+  ...(currentTransfer.getStore()?.yields && backgroundEnvironment),
+});
 
 /** Lets the background transfers of a node give way to its replications and operations. */
 export interface TransferPriority {

@@ -20,7 +20,7 @@ const readText = (...parts: string[]) => readFile(path.join(root, ...parts), 'ut
 
 it('sets the build limits with cgroup v2 (unified hierarchy)', async () => {
   await createFiles('', 'cgroup.controllers', 'cgroup.subtree_control');
-  await createFiles('covey', 'cgroup.subtree_control', 'cpu.weight', 'memory.max');
+  await createFiles('covey', 'cgroup.subtree_control', 'memory.max');
   await createFiles('covey/alice', 'cpu.max', 'memory.max', 'memory.swap.max', 'pids.max');
   expect(await limitCgroup(root, 'covey/alice', { cpus: 1.5, memory: 1e9 })).toBe(true);
   expect(await readText('cgroup.subtree_control')).toBe('+cpu +memory +pids');
@@ -29,22 +29,18 @@ it('sets the build limits with cgroup v2 (unified hierarchy)', async () => {
   expect(await readText('covey/alice/memory.max')).toBe('1000000000');
   expect(await readText('covey/alice/memory.swap.max')).toBe('0');
   expect(Number(await readText('covey/alice/pids.max'))).toBeGreaterThan(0);
-  // All tenants together leave half of the memory to the apps, and get a lower CPU weight than
-  // apps.
+  // All tenants together leave half of the memory to the apps.
   expect(await readText('covey/memory.max')).toBe(`${Math.floor(totalmem() / 2)}`);
-  expect(Number(await readText('covey/cpu.weight'))).toBeLessThan(100);
 });
 
 it('sets the build limits with cgroup v1 (one hierarchy per controller)', async () => {
   for (const dir of ['memory/covey', 'memory/covey/alice']) await createFiles(dir, 'memory.limit_in_bytes');
-  await createFiles('cpu/covey', 'cpu.shares');
   await createFiles('cpu/covey/alice', 'cpu.cfs_period_us', 'cpu.cfs_quota_us');
   await createFiles('pids/covey/alice', 'pids.max');
   expect(await limitCgroup(root, 'covey/alice', { cpus: 2 })).toBe(true);
   expect(await readText('cpu/covey/alice/cpu.cfs_quota_us')).toBe('200000');
   for (const dir of ['memory/covey', 'memory/covey/alice'])
     expect(await readText(dir, 'memory.limit_in_bytes')).toBe(`${Math.floor(totalmem() / 2)}`);
-  expect(Number(await readText('cpu/covey/cpu.shares'))).toBeLessThan(1_024);
 });
 
 it('returns false if no cgroup file system is mounted, and throws if a limit cannot be set', async () => {

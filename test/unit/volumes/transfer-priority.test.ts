@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest';
-import { createTransferPriority } from '../../../src/volumes/transfer/priority.ts';
+import {
+  createTransferPriority,
+  isScheduledReplication,
+  transferEnvironment,
+  withOwnPriority,
+  yieldToApps,
+} from '../../../src/volumes/transfer/priority.ts';
 
 const { signal } = new AbortController();
 
@@ -25,3 +31,25 @@ it('sends a background frame even if a foreground transfer never finishes', asyn
   await priority.backgroundPace(7, signal);
   expect(bytes).toBe(7);
 });
+
+it('marks only the commands of the transfer that yields as background work', async () => {
+  const isBackground = async (yields: boolean) => {
+    // The receiver decides in a callback, after it has read the first message.
+    await Promise.resolve().then(() => yields && yieldToApps());
+    await new Promise(setImmediate);
+    return 'IN_COVEY_BACKGROUND' in transferEnvironment();
+  };
+  const transfers = [true, false].map((yields) => withOwnPriority(() => isBackground(yields)));
+  expect(await Promise.all(transfers)).toEqual([true, false]);
+});
+
+it.each([
+  [null, 'replicate-1', true],
+  [null, 'last-state-1', false],
+  [7, 'replicate-1', false],
+])(
+  'a transfer with the fence %s and the ID %s is a scheduled replication: %s',
+  (fence, operation, expected) => {
+    expect(isScheduledReplication({ fence, operation })).toBe(expected);
+  },
+);

@@ -18,6 +18,7 @@ import {
   type StoredImage,
   UNCOMPRESSED_LAYER_TYPE,
 } from '../../../docker/images/stored-images.ts';
+import { paceBulkWork } from '../../../lib/cpu-pace.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -272,7 +273,13 @@ async function writeLayer(
 ) {
   const archive = await open();
   const hash = createHash('sha256');
-  const hashing = new PassThrough().on('data', (bytes: Buffer) => hash.update(bytes));
+  async function* hashing(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
+      hash.update(chunk);
+      yield chunk;
+      await paceBulkWork(signal);
+    }
+  }
   await pipeline(
     Readable.from(archive.read(0, signal)),
     createDecompressor(type),

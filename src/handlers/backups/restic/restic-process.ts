@@ -8,7 +8,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
 import { z } from 'zod';
-import { abortError, streamSettings } from '../../../lib/command.ts';
+import { abortError, backgroundEnvironment, streamSettings } from '../../../lib/command.ts';
 import { readJson } from '../../../lib/json.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { type ResticRepository, sshHostArguments, urlWithRestAccount } from './repository.ts';
@@ -36,6 +36,8 @@ interface ProcessOptions {
   maxRetries?: number;
   /** Fails at the first error in writing the lock, without retries. */
   failOnLockError?: boolean;
+  /** The command yields to the apps. Those in `BACKGROUND_VERBS` always do. */
+  isBackground?: boolean | undefined;
 }
 
 /** Runs restic commands. Errors: those of `resticError`, and `cancelled`. */
@@ -67,6 +69,9 @@ const ENVIRONMENT = {
   RESTIC_PROGRESS_FPS: '0.5',
   TZ: 'UTC',
 };
+
+/** No stopped app waits for these commands, whereas one may wait for a restore. */
+const BACKGROUND_VERBS = ['backup', 'check', 'prune'];
 
 /** After SIGTERM restic has this long to remove its lock. Docker gives the peer 30 s to stop. */
 const KILL_DELAY_MS = 20_000;
@@ -155,6 +160,7 @@ export function createResticProcess({ workDir, ssh }: ResticProcessDeps): Restic
       env: {
         ...streamSettings.env,
         ...ENVIRONMENT,
+        ...((options.isBackground || BACKGROUND_VERBS.includes(verb)) && backgroundEnvironment),
         ...credentials,
         RESTIC_REPOSITORY: urlWithRestAccount(repository),
         RESTIC_PASSWORD: password,

@@ -86,7 +86,7 @@ export interface Restic {
   load(
     repository: ResticRepository,
     input: { id: string; include: readonly string[]; into: string },
-    options: ResticOptions,
+    options: ResticOptions & { isBackground?: boolean },
   ): Promise<void>;
   /**
    * Yields the entries of a directory, or the bytes of a file, in a snapshot. Errors: `not-found`,
@@ -266,12 +266,18 @@ export function createRestic({
   };
 
   /** Restores with a lock, which prevents a concurrent prune, or without one if locking fails. */
-  async function restore(repository: ResticRepository, args: readonly string[], signal: AbortSignal) {
+  async function restore(
+    repository: ResticRepository,
+    args: readonly string[],
+    signal: AbortSignal,
+    isBackground: boolean,
+  ) {
+    const options = { signal, timeoutMs: TRANSFER_TIMEOUT_MS, isBackground };
     try {
-      await restic.run(repository, args, { signal, timeoutMs: TRANSFER_TIMEOUT_MS, failOnLockError: true });
+      await restic.run(repository, args, { ...options, failOnLockError: true });
     } catch (thrown) {
       if (!resticFailureOf(thrown)?.isLockError) throw thrown;
-      await read(repository, args, signal, TRANSFER_TIMEOUT_MS);
+      await retryResticRead(() => restic.run(repository, [...args, '--no-lock'], options));
     }
   }
 
@@ -351,10 +357,10 @@ export function createRestic({
       return statsSchema.parse(JSON.parse(stdout)).total_size;
     },
 
-    load: async (repository, { id, include, into }, { signal }) => {
+    load: async (repository, { id, include, into }, { signal, isBackground = false }) => {
       const includeFlags = include.flatMap((each) => ['--include', each]);
       const args = ['restore', id, '--quiet', '--sparse', '--target', into, ...includeFlags];
-      await restore(repository, args, signal).catch((thrown) => {
+      await restore(repository, args, signal, isBackground).catch((thrown) => {
         // Apart from the lock, a restore only writes to this node.
         const kind = resticFailureOf(thrown)?.kind;
         if (kind !== 'full' && kind !== 'local-full') throw thrown;

@@ -49,7 +49,8 @@ export function backupSource(deps: BackupSourceDeps, { app, id }: { app: string;
       const backupDir = join(memory, 'backup');
       await restic.load(repository, { id, include: ['/app.json', '/secrets'], into: backupDir }, { signal });
       const appFile = appFileSchema.parse(JSON.parse(await readFile(join(backupDir, 'app.json'), 'utf8')));
-      await restic.load(repository, { id, include: ['/volumes', '/release'], into: directory }, { signal });
+      const data = { id, include: ['/volumes', '/release'], into: directory };
+      await restic.load(repository, data, { signal, isBackground: true });
       return {
         name: appFile.app,
         record: appFile.record,

@@ -7,7 +7,7 @@ import { ifAvailable } from '../../../cluster/memory.ts';
 import { currentReportOf } from '../../../cluster/node-reports.ts';
 import { appSizes } from '../../../cluster/placement/cluster-nodes.ts';
 import { formatSize } from '../../../lib/bytes.ts';
-import { runCommand } from '../../../lib/command.ts';
+import { backgroundEnvironment, runCommand } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Vault } from '../../secrets/index.ts';
 import type { CopyContents, CopySource } from './copy.ts';
@@ -20,7 +20,7 @@ export async function copyReleaseDirectory(
 ): Promise<void> {
   await mkdir(into);
   const args = ['--archive', '--reflink=auto', '--', release, join(into, basename(release))];
-  await runCommand('cp', args, { signal, timeoutMs: 0 });
+  await runCommand('cp', args, { env: backgroundEnvironment, signal, timeoutMs: 0 });
 }
 
 /** Returns a function that reads the app's current secrets. */

@@ -1,7 +1,7 @@
 import type { DrillTarget } from '../../../drill/connections/client.ts';
 import { createOneShotClient } from '../../../drill/connections/http1.ts';
 import { describeRequestError } from '../../../drill/expected.ts';
-import { runCommand } from '../../../lib/command.ts';
+import { backgroundEnvironment, runCommand } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { pollWithoutTimeout } from '../../../lib/retry.ts';
 
@@ -80,8 +80,7 @@ export async function countFiles(directories: readonly string[], signal: AbortSi
     totals.files += 1;
     totals.bytes += Number(line);
   };
-  // Run at the lowest priority, so that the apps on the node are not slowed down.
-  const find = ['find', ...directories, '-type', 'f', '-printf', '%s\\n'];
-  await runCommand('nice', ['-n', '19', ...find], { signal, timeoutMs: 0, onLine });
+  const args = [...directories, '-type', 'f', '-printf', '%s\\n'];
+  await runCommand('find', args, { env: backgroundEnvironment, signal, timeoutMs: 0, onLine });
   return totals;
 }

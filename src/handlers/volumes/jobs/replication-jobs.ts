@@ -11,6 +11,7 @@ import { singleLine } from '../../../lib/output-block.ts';
 import { logFailedWrite } from '../../../lib/state-file.ts';
 import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
+import { REPLICATION_ID_PREFIX } from '../../../volumes/transfer/priority.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
 import { groupsToReplicate, type ReplicationGroup } from '../sets/members.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
@@ -125,7 +126,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
   async function send(group: ReplicationGroup, chosen: SnapshotsToSend, signal: AbortSignal) {
     const { app, volumes, to } = group;
     const { snapshots, at, earlier } = chosen;
-    const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
+    const mandate = { app, fence: null, operation: `${REPLICATION_ID_PREFIX}${randomUUID()}` };
     const transfers = [];
     for (const volume of volumes) {
       const options = { signal, mandate, snapshot: snapshots[volume], report: () => undefined };

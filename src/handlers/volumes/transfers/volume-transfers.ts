@@ -1,6 +1,7 @@
 import type { Config } from '../../../config/schema.ts';
 import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
 import { formatSize } from '../../../lib/bytes.ts';
+import { paceBulkWork } from '../../../lib/cpu-pace.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import type { RawProtocol } from '../../../rpc/listener.ts';
 import { addressOf } from '../../../rpc/peer-client.ts';
@@ -13,7 +14,12 @@ import { createVolumeGuard, type VolumeGuard } from '../../../volumes/transfer/g
 import { handOff } from '../../../volumes/transfer/handoff.ts';
 import { createTransferLink } from '../../../volumes/transfer/link.ts';
 import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/pins.ts';
-import { createTransferPriority } from '../../../volumes/transfer/priority.ts';
+import {
+  createTransferPriority,
+  isScheduledReplication,
+  withOwnPriority,
+  yieldToApps,
+} from '../../../volumes/transfer/priority.ts';
 import type { TransferProgress } from '../../../volumes/transfer/progress.ts';
 import { createRateLimiter, type RateLimiter } from '../../../volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver, type VolumeReceiverDeps } from '../../../volumes/transfer/receive.ts';
@@ -32,7 +38,7 @@ export interface VolumeTransfers {
   /** The snapshots that a purge must retain. `guard` keeps a purge from overlapping a transfer. */
   pins: SnapshotPins;
   guard: VolumeGuard;
-  /** The rate limit that all transfers to other nodes share. */
+  /** Paces images and releases, by the rate limit that all transfers share and by the node's load. */
   pace: RateLimiter;
   /** The protocols that the peer's port serves in addition to gRPC. */
   protocols: Record<string, RawProtocol>;
@@ -57,9 +63,16 @@ export async function startVolumeTransfers(deps: {
     pins,
     guard,
     log: logger,
-    admit,
+    admit: (request) => {
+      if (isScheduledReplication(request)) yieldToApps();
+      return admit(request);
+    },
   });
-  const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
+  const acceptor = acceptStreams({
+    name: volumeProtocol,
+    handle: (...stream) => withOwnPriority(() => receive(...stream)),
+    logger,
+  });
   const receiveFiles = createLiveFilesReceiver({ store, guard, admit, logger });
   const filesAcceptor = acceptStreams({ name: filesProtocol, handle: receiveFiles, logger });
 
@@ -73,7 +86,7 @@ export async function startVolumeTransfers(deps: {
   const priority = createTransferPriority(pace);
 
   return {
-    handOff: (volume, to, { signal, report, mandate, snapshot, passing, background }) => {
+    handOff: (volume, to, { signal, report, mandate, snapshot, passing, background, isPrecopy }) => {
       const send = () =>
         handOff({
           ...mandate,
@@ -92,7 +105,10 @@ export async function startVolumeTransfers(deps: {
       // that the first is still sending in parts.
       const sendInTurn = () =>
         withLock(`${volume} on its way to ${to}`, () => priority.foreground(send), signal);
-      return guard.transfer(volume, background ? send : sendInTurn);
+      return withOwnPriority(() => {
+        if (background || isPrecopy || isScheduledReplication(mandate)) yieldToApps();
+        return guard.transfer(volume, background ? send : sendInTurn);
+      });
     },
     sendFiles: async (to, request, signal) => {
       const link = createTransferLink(await open(to, signal, filesProtocol), { other: to, signal, pace });
@@ -102,7 +118,10 @@ export async function startVolumeTransfers(deps: {
     isPinned: pins.isPinned,
     pins,
     guard,
-    pace,
+    pace: async (bytes, signal) => {
+      await paceBulkWork(signal);
+      await pace(bytes, signal);
+    },
     protocols: { [volumeProtocol]: acceptor.protocol, [filesProtocol]: filesAcceptor.protocol },
     close: async () => {
       await Promise.all([acceptor.close(), filesAcceptor.close()]);
