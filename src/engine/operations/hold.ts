@@ -15,6 +15,7 @@ import { retryWhileConsulStalls } from '../../consul/stall-retry.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { retry } from '../../lib/retry.ts';
 import { timeoutSignal } from '../../lib/timeout.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { HoldRequest } from '../actions/action.ts';
@@ -24,6 +25,8 @@ import { loadHistory } from './log.ts';
 
 /** How long a node's proxies may take to serve a generation. */
 const GENERATION_DEADLINE_MS = 60_000;
+
+const RECONNECT_DELAY_MS = 250;
 
 /** A startup that is quicker than this fits into `cutover.hold`, together with an undo. */
 const MIN_SLOW_STARTUP_S = 5;
@@ -101,7 +104,7 @@ export function createRequestHold(
     signal: AbortSignal,
   ) => {
     const { acknowledge, hold } = deps.timeouts;
-    const unconfirmed = await findUnconfirmedNodes(deps, { app, generation, nodes }, (node) =>
+    const unconfirmed = await findUnconfirmedNodes(deps, { app, generation, nodes, required }, (node) =>
       AbortSignal.any([signal, timeoutSignal(required.includes(node) ? acknowledge : hold)]),
     );
     signal.throwIfAborted();
@@ -218,21 +221,23 @@ interface UnconfirmedNode {
 
 /**
  * Queries the nodes in parallel, and returns those that do not serve the app's generation, in the
- * given order.
+ * given order. A `required` node that does not accept the connection may be paused, so it is called again
+ * until its signal aborts.
  */
 export async function findUnconfirmedNodes(
   { peer }: Pick<EngineContext, 'peer'>,
-  options: { app: string; generation: number; nodes: readonly string[] },
+  options: { app: string; generation: number; nodes: readonly string[]; required?: readonly string[] },
   signalOf: (node: string) => AbortSignal,
 ): Promise<UnconfirmedNode[]> {
-  const { app, generation, nodes } = options;
+  const { app, generation, nodes, required = [] } = options;
   const responses = await Promise.all(
     nodes.map(async (node): Promise<UnconfirmedNode[]> => {
+      const signal = signalOf(node);
+      const query = () =>
+        peer(node).AwaitGeneration({ app, generation }, { signal, deadline: GENERATION_DEADLINE_MS });
+      const shouldRetry = ({ reason }: CoveyError) => reason === 'no-response' && required.includes(node);
       try {
-        const { error } = await peer(node).AwaitGeneration(
-          { app, generation },
-          { signal: signalOf(node), deadline: GENERATION_DEADLINE_MS },
-        );
+        const { error } = await retry(query, { intervalMs: RECONNECT_DELAY_MS, shouldRetry }, signal);
         return error
           ? [{ node, problem: `${node} cannot apply the app's routes: ${error}`, isUnreachable: false }]
           : [];

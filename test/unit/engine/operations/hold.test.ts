@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { formatHold, type Hold, type HoldState, parseHold } from '../../../../src/app/hold.ts';
 import { createRequestHold } from '../../../../src/engine/operations/hold.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 import { fakeContext } from '../../../support/context.ts';
 import { fakePeers } from '../../../support/peers.ts';
@@ -11,7 +12,7 @@ const move = { node: 'n2', from: 'n1' };
 const redeploy = { node: 'n1', from: 'n1' };
 
 /**
- * Each node's response in each hold state: `silent` or an error. `record` is the state before any
+ * Each node's response in each hold state: `silent`, `paused` for one call, or an error. `record` is the state before any
  * hold.
  */
 type Responses = Partial<Record<string, Partial<Record<HoldState | 'record', string>>>>;
@@ -19,14 +20,20 @@ type Responses = Partial<Record<string, Partial<Record<HoldState | 'record', str
 /** Nodes n1 to n3 with an in-memory Consul. `did` lists the writes and the responses in order. */
 function cluster(
   responses: Responses = {},
-  { before, lost = false, history = [] }: { before?: Hold; lost?: boolean; history?: object[] } = {},
+  {
+    before,
+    lost = false,
+    history = [],
+    acknowledge = 60,
+  }: { before?: Hold; lost?: boolean; history?: object[]; acknowledge?: number } = {},
 ) {
   const did: string[] = [];
   const warnings: string[] = [];
+  let hasResumed = false;
   let stored = before && formatHold(before);
   const state = () => (stored === undefined ? 'record' : (parseHold(stored)?.state ?? 'record'));
   const deps = fakeContext({
-    timeouts: { acknowledge: 60, hold: 20 },
+    timeouts: { acknowledge, hold: 20 },
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' })),
     kv: {
       get: async (key: string) => {
@@ -48,8 +55,12 @@ function cluster(
         const response = responses[node]?.[queriedState] ?? '';
         if (response === 'silent')
           await new Promise((_, reject) => until.addEventListener('abort', () => reject(until.reason)));
+        if (response === 'paused' && !hasResumed) {
+          hasResumed = true;
+          throw new CoveyError('unavailable', `${node} did not respond.`, { reason: 'no-response' });
+        }
         did.push(`${node} ${queriedState}`);
-        return { error: response };
+        return { error: response === 'paused' ? '' : response };
       },
     }),
   });
@@ -226,6 +237,12 @@ it.each<[string, Hold | undefined, string[]]>([
   const { held, did } = cluster({}, before && { before });
   await held.returnRequests(signal);
   expect(did).toEqual(expected);
+});
+
+it('calls a master again that did not accept the connection', async () => {
+  const { held, did } = cluster({ n2: { preparing: 'paused' } }, { acknowledge: 10_000 });
+  await held.begin(move, 5, signal);
+  expect(did).toContain('n2 held');
 });
 
 it('the undo completes even if the old master does not respond', async () => {
