@@ -17,6 +17,10 @@ export type SendVolumeToNode = (
     background?: boolean | undefined;
     /** The app is running, and a later step sends the remaining changes. */
     isPrecopy?: boolean | undefined;
+    /** Fails instead of falling back to a full copy. */
+    isUrgent?: boolean | undefined;
+    /** Receives the message about a fallback in place of `report`. */
+    onFallback?: (message: string) => void;
   },
 ) => Promise<{ snapshot: string; bytes: number }>;
 
@@ -71,6 +75,8 @@ export const sendStep = defineNodeStep({
     const sent: number[] = [];
     const { app } = options.mandate;
     const live = volumes.filter((volume) => sourceSnapshots[volume] === undefined);
+    // The last round of a move is such a transfer. The app is down until it ends.
+    const isUrgent = rounds === 1 && live.length > 0;
     do {
       const round = rounds === 1 ? '' : `round ${sent.length + 1}, `;
       const report: ReportStepProgress = (detail, percent) => options.report(`${round}${detail}`, percent);
@@ -83,13 +89,14 @@ export const sendStep = defineNodeStep({
           ...options,
           ...overrides,
           ...(background && { background }),
+          ...(isUrgent && { isUrgent }),
           ...(rounds > 1 && { isPrecopy: true }),
         });
         snapshots[volume] = received.snapshot;
         bytes += received.bytes;
       };
       // In the last round of a move, each volume's fixed latency would add to the pause.
-      await runInGroups(volumes, rounds === 1 && live.length > 0 ? PARALLEL_VOLUMES : 1, send);
+      await runInGroups(volumes, isUrgent ? PARALLEL_VOLUMES : 1, send);
       sent.push(bytes);
       report(`${formatSize(bytes)} sent`);
     } while (isWorthAnotherRound(sent, rounds));

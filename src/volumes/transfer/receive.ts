@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { snapshotSubvolume } from '../btrfs.ts';
 import { createKeyedLock } from '../keyed-lock.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
@@ -10,6 +10,7 @@ import { usesCopyOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
 import type { VolumeGuard } from './guard.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
 import type { TransferHello } from './messages.ts';
+import { createParentFallbacks } from './parent-fallback.ts';
 import { commonParents, filterUnmodifiedSnapshots, findSnapshotByIdentity } from './parents.ts';
 import { removeSnapshotParts } from './parts.ts';
 import type { SnapshotPins } from './pins.ts';
@@ -77,6 +78,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
   }
   let probedVersion: StreamVersion | undefined;
   const locked = createKeyedLock();
+  const fallbackOf = createParentFallbacks();
 
   return async (socket, caller, signal) => {
     const link = createTransferLink(socket, { other: caller.name, signal, times });
@@ -131,7 +133,9 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     const { snapshot, identity, passing } = hello;
     const unmodified = filterUnmodifiedSnapshots(all);
     const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);
-    const common = have || !supportsIncrements ? null : await chooseParent(hello, unmodified, link.signal);
+    const fallback = fallbackOf(hello.volume, from, hello.background);
+    const usable = fallback.usableParents(unmodified);
+    const common = have || !supportsIncrements ? null : await chooseParent(hello, usable, link.signal);
     using _held = pins.hold(common ? [common.mine.name] : []);
     const answer = () => {
       const stream = hello.stream === undefined || hello.stream < newest ? 1 : newest;
@@ -152,10 +156,24 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     if (staging === null) answer();
     else {
       const disablesCopyOnWrite = common === null && hello.copyOnWrite === false;
-      bytes = await receiveStream(link, staging.directory, { answer, disablesCopyOnWrite });
+      bytes = await receiveStream(link, staging.directory, { answer, disablesCopyOnWrite }).catch(
+        (thrown: unknown) => {
+          fallback.recordFailure(common?.mine ?? null, asCoveyError(thrown));
+          throw thrown;
+        },
+      );
       if (bytes === null) return { snapshot, from, bytes: 0, parent, later: true };
       await checkAdmission();
       await staging.publish(snapshot, identity);
+    }
+    if (assertSnapshotName(snapshot).kind !== 'part') {
+      const err = fallback.cause();
+      if (err)
+        log.warn(
+          { err, snapshot, from, parent },
+          `Received snapshot ${snapshot} after its increments had failed`,
+        );
+      fallback.recordSuccess();
     }
     // The previous common snapshot stays pinned too, until the sender has pinned the new one.
     if (!passing) await pins.add(snapshot, from);

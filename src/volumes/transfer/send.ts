@@ -49,6 +49,16 @@ export interface SendVolumeOptions extends Mandate {
   meter: TransferMeter;
   /** If undefined, the snapshot is sent in one piece. */
   inParts?: InParts | undefined;
+  /** If undefined, all snapshots are offered as parents. */
+  parents?: ParentPolicy | undefined;
+}
+
+/** Limits the parents of a transfer, and learns their outcome. A parent of null means a full copy. */
+export interface ParentPolicy {
+  usable(snapshots: VolumeSnapshot[]): VolumeSnapshot[];
+  /** Called before any data is sent. Throws to cancel the transfer. */
+  onChosen(parent: VolumeSnapshot | null): void;
+  onFailed(parent: VolumeSnapshot | null, error: CoveyError): void;
 }
 
 /** How to send a large initial copy if the other node accepts parts. */
@@ -101,7 +111,7 @@ async function runSession(
   options: SendVolumeOptions,
   all: VolumeSnapshot[],
 ): Promise<SentSnapshot | { send: () => Promise<SentSnapshot> }> {
-  const { store, pins, to, signal, meter, inParts } = options;
+  const { store, pins, to, signal, meter, inParts, parents } = options;
   const snapshot = all.find(({ name }) => name === options.snapshot);
   if (!snapshot)
     throw new CoveyError('not-found', `Snapshot ${options.snapshot} does not exist on this node.`, {
@@ -116,7 +126,8 @@ async function runSession(
       },
     );
   }
-  const offered = listParentCandidates(filterUnmodifiedSnapshots(all), snapshot);
+  const unmodified = filterUnmodifiedSnapshots(all);
+  const offered = listParentCandidates(parents?.usable(unmodified) ?? unmodified, snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
   const socket = await options.open(to, signal);
   const link = createTransferLink(socket, {
@@ -125,6 +136,8 @@ async function runSession(
     times: options.times,
     pace: options.pace,
   });
+  /** The parent of the stream, once it has started. */
+  let streamedFrom: VolumeSnapshot | null | undefined;
   try {
     const { app, fence, operation, passing, background } = options;
     const identity = snapshotIdentityOf(snapshot);
@@ -153,6 +166,7 @@ async function runSession(
     }
     if (!have) {
       const since = all.find(({ name }) => name === parent) ?? null;
+      parents?.onChosen(since);
       const cuts =
         inParts && answer.parts ? await findCuts(options, inParts.minPartBytes, since, link.signal) : [];
       if (inParts && answer.parts && (cuts.length > 0 || since?.kind === 'part')) {
@@ -160,6 +174,7 @@ async function runSession(
         await link.close();
         return { send: () => inParts.send(cuts, parent) };
       }
+      streamedFrom = since;
       const from = store.snapshotPath(snapshot.name);
       const source = { from, parent: since && store.snapshotPath(since.name), version };
       const stop = new AbortController();
@@ -186,7 +201,9 @@ async function runSession(
     await link.close();
     return { snapshot: snapshot.name, bytes: meter.bytes(), durationMs: meter.elapsedMs(), parent };
   } catch (thrown) {
-    throw await link.fail(thrown);
+    const error = await link.fail(thrown);
+    if (streamedFrom !== undefined) parents?.onFailed(streamedFrom, error);
+    throw error;
   }
 }
 

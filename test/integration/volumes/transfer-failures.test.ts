@@ -142,10 +142,8 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
     const all = await one.store.snapshots('db');
     await one.store.removeSnapshot(snapshot);
     const stale = { ...one, store: { ...one.store, snapshots: async () => all } };
-    await expect(handOver(stale, two, { snapshot: next })).rejects.toMatchObject({ code: 'failed' });
-    await expect.poll(() => snapshotNames(two)).toEqual([snapshot]);
-    // The previous common snapshot is gone, so a full copy is sent.
-    expect(await handOver(one, two, { snapshot: next })).toMatchObject({ parent: null });
+    expect(await handOver(stale, two, { snapshot: next })).toMatchObject({ parent: null });
+    expect(await snapshotNames(two)).toEqual([snapshot, next]);
   });
 
   it('when the receiving peer crashed and cleans up at its next start', async () => {

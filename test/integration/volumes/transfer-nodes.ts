@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -12,6 +12,7 @@ import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
 import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../../src/volumes/transfer/handoff.ts';
+import type { ParentFallback } from '../../../src/volumes/transfer/parent-fallback.ts';
 import { openSnapshotPins, type SnapshotPins } from '../../../src/volumes/transfer/pins.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
 import type { RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
@@ -94,6 +95,9 @@ interface HandOverOptions {
   log?: { warn(fields: object, message: string): void };
   onProgress?: (progress: TransferProgress) => void;
   open?: () => Promise<Duplex>;
+  fallback?: ParentFallback;
+  onFallback?: (message: string) => void;
+  isUrgent?: boolean;
 }
 
 export function handOver(
@@ -127,6 +131,22 @@ export async function writeRandomFile(node: Node, name: string, bytes: number): 
     `count=${bytes / MB}`,
   ]);
 }
+
+/** Sets a subvolume's flags with BTRFS_IOC_SUBVOL_SETFLAGS. Unlike `btrfs property`, it retains the received UUID. */
+const SET_FLAGS =
+  'open my $dir, "<", $ARGV[0] or die $!; ioctl($dir, 0x4008941a, my $flags = pack "Q", $ARGV[1]) or die $!';
+
+/** Removes a file from a replica without a trace, as a faulty `btrfs receive` would have. */
+export async function loseFile(node: Node, snapshot: string, file: string): Promise<void> {
+  const replica = node.store.snapshotPath(snapshot);
+  await runCommand('perl', ['-e', SET_FLAGS, replica, '0']);
+  await rm(path.join(replica, file));
+  await runCommand('perl', ['-e', SET_FLAGS, replica, '2']);
+}
+
+/** Renames a file in the volume `db`. An increment then fails if the receiver's parent has lost that file. */
+export const renameFile = ({ store }: Node, file: string) =>
+  rename(path.join(store.volumePath('db'), file), path.join(store.volumePath('db'), `${file}.1`));
 
 export const digest = async (directory: string) =>
   (await runCommand('sh', ['-c', 'cd "$0" && find . -type f | sort | xargs -r sha256sum', directory])).stdout;

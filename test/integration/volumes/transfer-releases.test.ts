@@ -13,8 +13,10 @@ import {
   digest,
   disks,
   handOver,
+  loseFile,
   MB,
   type Node,
+  renameFile,
   startNode,
   startProxy,
   tls,
@@ -73,6 +75,22 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
     }
   }
 
+  /** Damages the replicas, and checks that a change arrives within `attempts` calls of `send`. */
+  async function expectFallback(
+    one: Node,
+    two: Node,
+    attempts: number,
+    send: (snapshot: string) => Promise<unknown>,
+  ) {
+    for (const { name } of await two.store.snapshots('db')) await loseFile(two, name, 'log');
+    await renameFile(one, 'log');
+    const snapshot = await one.store.snapshot('db');
+    for (let failed = 1; failed < attempts; failed++)
+      await expect(send(snapshot)).rejects.toThrow('btrfs receive');
+    await send(snapshot);
+    expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
+  }
+
   it('sends a full copy and an increment to this version', () =>
     withCheckout(commit, undefined, async (cwd) => {
       const { one, two, directory } = await prepare(cwd);
@@ -81,6 +99,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         return execa(process.execPath, [sideProgram, 'send', directory, ...args], { cwd, input: snapshot });
       };
       await expectTransfers(one, two, two.port, send, version === '0.2.0');
+      if (version === '0.4.0') await expectFallback(one, two, 4, (snapshot) => send(snapshot, two.port));
     }));
 
   it('receives a full copy and an increment from this version', () =>
@@ -89,9 +108,10 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
       const receiver = execa(process.execPath, [sideProgram, 'receive', directory, '127.0.0.1'], { cwd });
       try {
         const listening = await Promise.race([once(receiver.stdout, 'data'), receiver]);
-        await expectTransfers(one, two, Number(`${listening}`), (snapshot, port) =>
-          handOver(one, two, { snapshot, port, times, pace: createRateLimiter(RATE), leastPart: 4 * MB }),
-        );
+        const send = (snapshot: string, port = Number(`${listening}`)) =>
+          handOver(one, two, { snapshot, port, times, pace: createRateLimiter(RATE), leastPart: 4 * MB });
+        await expectTransfers(one, two, Number(`${listening}`), send);
+        if (version === '0.4.0') await expectFallback(one, two, 1, send);
       } finally {
         receiver.stdin.end();
         await receiver;

@@ -129,7 +129,10 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
     const mandate = { app, fence: null, operation: `${REPLICATION_ID_PREFIX}${randomUUID()}` };
     const transfers = [];
     for (const volume of volumes) {
-      const options = { signal, mandate, snapshot: snapshots[volume], report: () => undefined };
+      // Status then explains the lag until the snapshot has arrived.
+      const onFallback = (error: string) =>
+        void logFailedWrite(logger, replicas.recordFailure(volume, to, { at: Date.now(), error }));
+      const options = { signal, mandate, snapshot: snapshots[volume], report: () => undefined, onFallback };
       transfers.push({ volume, ...(await handOff(volume, to, options)) });
     }
     for (const [volume, snapshot] of Object.entries(snapshots))

@@ -13,6 +13,7 @@ import type { VolumeStore } from '../../../volumes/store.ts';
 import { createVolumeGuard, type VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { handOff } from '../../../volumes/transfer/handoff.ts';
 import { createTransferLink } from '../../../volumes/transfer/link.ts';
+import { createParentFallbacks } from '../../../volumes/transfer/parent-fallback.ts';
 import { openSnapshotPins, type SnapshotPins } from '../../../volumes/transfer/pins.ts';
 import {
   createTransferPriority,
@@ -83,10 +84,12 @@ export async function startVolumeTransfers(deps: {
 
   const common = { store, pins, log: logger, open };
   const withLock = createKeyedLock();
+  const fallbackOf = createParentFallbacks();
   const priority = createTransferPriority(pace);
 
   return {
-    handOff: (volume, to, { signal, report, mandate, snapshot, passing, background, isPrecopy }) => {
+    handOff: (volume, to, options) => {
+      const { signal, report, mandate, snapshot, passing, background, isPrecopy } = options;
       const send = () =>
         handOff({
           ...mandate,
@@ -95,6 +98,9 @@ export async function startVolumeTransfers(deps: {
           snapshot,
           passing,
           background,
+          isUrgent: options.isUrgent,
+          onFallback: options.onFallback ?? report,
+          fallback: fallbackOf(volume, to, background),
           pace: background ? priority.backgroundPace : pace,
           to,
           signal,
