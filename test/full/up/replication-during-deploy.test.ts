@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
+import type { Problem } from '../../../src/lib/problem.ts';
 import { covey, eventually, must, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { SHOP_COMPOSE, SHOP_FILES } from '../../e2e/up/shop-project.ts';
@@ -14,7 +15,7 @@ let ca: string;
 /** A new container of `web` is healthy only once its file /ready exists. */
 const COMPOSE = SHOP_COMPOSE.replace(
   '    ports: ["18480:8080"]\n',
-  `    ports: ["18481:8080"]
+  () => `    ports: ["18481:8080"]
     healthcheck: {test: 'test "$$TITLE" = first -o -e /ready', interval: 1s, start_period: 10m}
 `,
 );
@@ -44,10 +45,10 @@ async function duringDeploy(title: string, observe: () => Promise<void>): Promis
   }
 }
 
-const lateReplicas = async () =>
-  (await covey('node3', 'status')).stdout
-    .split('\n')
-    .filter((line) => line.includes(`of ${APP} to node2 is late`));
+async function lateReplicas(): Promise<Problem[]> {
+  const { details } = JSON.parse((await covey('node3', 'status', '--json')).stdout);
+  return details.filter(({ app, reason }: Problem) => app === APP && reason === 'replica-late');
+}
 
 beforeAll(async () => {
   await copyImageToMachines('node:24-trixie-slim');
@@ -87,10 +88,10 @@ it('reports the lag during a deploy whose undo would restore the data', async ()
       '-c',
       `docker exec $(${containersOf('store')}) sh -c 'echo uncommitted >> /data/entries'`,
     );
-    const [problem] = await eventually(lateReplicas, (lines) => lines.length > 0, 80_000, 2_000);
-    expect(problem).toContain('deploy');
+    const [problem] = await eventually(lateReplicas, (late) => late.length > 0, 80_000, 2_000);
+    expect(problem?.fix).toContain('waiting for the running deploy');
     expect(await replicatedEntries()).not.toContain('uncommitted');
   });
   await eventually(replicatedEntries, (entries) => entries.includes('uncommitted'), 20_000, 1_000);
-  await eventually(lateReplicas, (lines) => lines.length === 0, 20_000, 1_000);
+  await eventually(lateReplicas, (late) => late.length === 0, 20_000, 1_000);
 });
