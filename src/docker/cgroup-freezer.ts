@@ -1,4 +1,5 @@
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
 import { hasCode, ifExists, pathExists } from '../lib/files.ts';
@@ -50,27 +51,32 @@ async function childCgroupsOf(directory: string): Promise<string[]> {
  * because version 1 can miss a process that is being created.
  */
 export async function requestFreeze({ directory, version }: FreezerCgroup): Promise<boolean> {
-  const read = (file: string) => readFile(path.join(directory, file), 'utf8');
-  return unlessRemoved(true, async () => {
-    await writeState({ directory, version }, true);
-    if (version === 1) return (await read('freezer.state')).trim() === 'FROZEN';
-    return /^frozen 1$/m.test(await read('cgroup.events'));
+  const read = (file: string) => readFileSync(path.join(directory, file), 'utf8');
+  return unlessRemoved(true, () => {
+    writeState({ directory, version }, true);
+    if (version === 1) return read('freezer.state').trim() === 'FROZEN';
+    return /^frozen 1$/m.test(read('cgroup.events'));
   });
 }
 
 export const thawCgroup = (cgroup: FreezerCgroup): Promise<void> =>
   unlessRemoved(undefined, () => writeState(cgroup, false));
 
-function writeState({ directory, version }: FreezerCgroup, isFrozen: boolean): Promise<void> {
-  const write = (file: string, value: string) => writeFile(path.join(directory, file), value, { flag: 'r+' });
-  if (version === 1) return write('freezer.state', isFrozen ? 'FROZEN' : 'THAWED');
-  return write('cgroup.freeze', isFrozen ? '1' : '0');
+/**
+ * The write is synchronous, and touches no disk. An asynchronous one would wait for Node's I/O threads,
+ * which a stalled disk can all block.
+ */
+function writeState({ directory, version }: FreezerCgroup, isFrozen: boolean): void {
+  const write = (file: string, value: string) =>
+    writeFileSync(path.join(directory, file), value, { flag: 'r+' });
+  if (version === 1) write('freezer.state', isFrozen ? 'FROZEN' : 'THAWED');
+  else write('cgroup.freeze', isFrozen ? '1' : '0');
 }
 
 /** Returns `fallback` if the cgroup no longer exists, because its container has exited. */
-async function unlessRemoved<T>(fallback: T, work: () => Promise<T>): Promise<T> {
+async function unlessRemoved<T>(fallback: T, work: () => T): Promise<T> {
   try {
-    return await work();
+    return work();
   } catch (thrown) {
     if (hasCode(thrown, 'ENOENT', 'ENODEV')) return fallback;
     throw thrown;

@@ -20,6 +20,15 @@ interface FreezeOutcome<T> {
   result: T;
   /** Why the containers were not frozen during all of the work, or null if they were. */
   problem: string | null;
+  /** The problem is that the time limit was reached. */
+  isLate: boolean;
+}
+
+interface FreezeOptions {
+  /** The longest freeze, in milliseconds. The default is `FREEZE_LIMIT_MS`. */
+  limitMs?: number;
+  /** Receives the duration of the freeze, even if the work fails. */
+  onThawed?: (frozenMs: number) => void;
 }
 
 /**
@@ -33,13 +42,12 @@ export interface ContainerFreezer {
    * are thawed when the work settles, the signal aborts or the time limit is reached. Calls for the
    * same container must not overlap. Errors: those of `work`, `cancelled`, and `failed` if a
    * container cannot be thawed.
-   * @param onThawed receives the duration of the freeze, even if the work fails
    */
   whileFrozen<T>(
     containers: readonly Container[],
     work: () => Promise<T>,
     signal: AbortSignal,
-    onThawed?: (frozenMs: number) => void,
+    options?: FreezeOptions,
   ): Promise<FreezeOutcome<T>>;
 }
 
@@ -51,11 +59,10 @@ interface FreezerDeps {
   isFenced?: (containerId: string) => boolean;
   /** The mount point of the host's cgroups. */
   cgroups?: string;
-  /** The longest freeze, in milliseconds. Tests override it. */
-  limitMs?: number;
 }
 
-const FREEZE_LIMIT_MS = 10_000;
+/** The watchdog thaws the containers soon after this time. */
+export const FREEZE_LIMIT_MS = 10_000;
 const FREEZE_POLL_MS = 2;
 
 const HEALTH_CHECK_WAIT_MS = { longest: 3_000, poll: 100 };
@@ -64,7 +71,7 @@ const frozenSchema = z.array(z.object({ directory: z.string(), version: z.litera
 
 /** Thaws the containers that a crash left frozen. They are listed in `frozen.json`. */
 export async function openContainerFreezer(deps: FreezerDeps): Promise<ContainerFreezer> {
-  const { engine, stateDir, logger, cgroups = '/run/cgroup', limitMs = FREEZE_LIMIT_MS } = deps;
+  const { engine, stateDir, logger, cgroups = '/run/cgroup' } = deps;
   const frozen = await openStateFile(path.join(stateDir, 'frozen.json'), {
     schema: frozenSchema,
     empty: [],
@@ -119,8 +126,11 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
     }
   }
 
-  /** Returns why the cgroups are not frozen, or null if they are. */
-  async function freeze(targets: readonly FreezerCgroup[], limit: AbortSignal): Promise<string | null> {
+  /** Returns null if the cgroups are frozen, the error, or undefined if the limit was reached. */
+  async function freeze(
+    targets: readonly FreezerCgroup[],
+    limit: AbortSignal,
+  ): Promise<string | null | undefined> {
     async function request(): Promise<string | null | undefined> {
       // All requests must have finished before a thaw, also if one of them fails.
       const outcomes = await Promise.allSettled(targets.map(requestFreeze));
@@ -128,8 +138,7 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
       if (failure) return asCoveyError(failure.reason).message;
       return outcomes.every((outcome) => outcome.status === 'fulfilled' && outcome.value) ? null : undefined;
     }
-    const result = limit.aborted ? undefined : await pollFor(request, { intervalMs: FREEZE_POLL_MS }, limit);
-    return result === undefined ? `The processes did not stop within ${formatDuration(limitMs)}.` : result;
+    return limit.aborted ? undefined : await pollFor(request, { intervalMs: FREEZE_POLL_MS }, limit);
   }
 
   /** Starts the work during a freeze, and returns it once the containers are thawed. */
@@ -137,7 +146,7 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
     containers: readonly Container[],
     work: () => Promise<T>,
     signal: AbortSignal,
-    onThawed?: (frozenMs: number) => void,
+    { limitMs = FREEZE_LIMIT_MS, onThawed }: FreezeOptions,
   ) {
     using _held = await holdExecStarts(containers.map(({ id }) => id));
     const { targets, problem } = await prepare(containers, signal);
@@ -148,6 +157,8 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
     const until = AbortSignal.any([signal, limit.signal]);
     try {
       const failure = await freeze(targets, until);
+      if (failure === undefined)
+        return { problem: `The processes did not stop within ${formatDuration(limitMs)}.`, isLate: true };
       if (failure !== null) return { problem: failure };
       const working = work();
       const isInTime = await Promise.race([
@@ -156,7 +167,8 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
       ]);
       const late = `The snapshots took longer than the freeze limit of ${formatDuration(limitMs)}.`;
       // A stalled peer has missed its timer, and the watchdog may have thawed the containers.
-      return { working, problem: isInTime && performance.now() - startedAt <= limitMs ? null : late };
+      const isLate = !isInTime || performance.now() - startedAt > FREEZE_LIMIT_MS;
+      return { working, problem: isLate ? late : null, isLate };
     } finally {
       clearTimeout(timer);
       limit.abort();
@@ -172,10 +184,10 @@ export async function openContainerFreezer(deps: FreezerDeps): Promise<Container
   }
 
   return {
-    async whileFrozen(containers, work, signal, onThawed) {
-      const { working, problem } = await startFrozen(containers, work, signal, onThawed);
+    async whileFrozen(containers, work, signal, options = {}) {
+      const { working, problem, isLate = false } = await startFrozen(containers, work, signal, options);
       if (working === undefined) signal.throwIfAborted();
-      return { result: await (working ?? work()), problem };
+      return { result: await (working ?? work()), problem, isLate };
     },
   };
 }

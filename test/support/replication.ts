@@ -7,7 +7,12 @@ function unexpectedCall(): never {
 /** The dependencies that only the replication of sets uses. Each fails if it is called. */
 export const WITHOUT_SETS = {
   store: { newest: unexpectedCall },
-  sets: { create: unexpectedCall, findCurrent: unexpectedCall, createdVolumes: unexpectedCall },
+  sets: {
+    create: unexpectedCall,
+    findCurrent: unexpectedCall,
+    createdVolumes: unexpectedCall,
+    restMs: unexpectedCall,
+  },
   gate: {
     isOpen: unexpectedCall,
     pendingReverts: unexpectedCall,

@@ -22,7 +22,7 @@ import type { ChooseSnapshots, SnapshotsToSend } from './snapshots-to-send.ts';
 export interface ReplicationJobDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   gate: ReplicationGate;
   store: Pick<VolumeStore, 'newest'>;
-  sets: Pick<SnapshotSets, 'createdVolumes'>;
+  sets: Pick<SnapshotSets, 'createdVolumes' | 'restMs'>;
   replicas: ReplicationStates;
   choose: ChooseSnapshots;
   handOff: SendVolumeToNode;
@@ -69,12 +69,14 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
 
   /**
    * A set is due at once after a deploy, a restart of the peer, or a clock that was set back, and
-   * while a snapshot is waiting to be sent.
+   * while a snapshot is waiting to be sent. A long freeze postpones the next round.
    */
   function setDueAt({ app, index, every, volumes, to }: ReplicationGroup): number {
     if (volumes.some((volume) => replicas.of(volume, to).pending !== null)) return 0;
     const last = lastRounds.get(app);
-    return last?.index === index && last.at <= Date.now() ? last.at + every : 0;
+    if (last?.index !== index || last.at > Date.now()) return 0;
+    const restMs = sets.restMs(app);
+    return Math.max(last.at + every, restMs > 0 ? Date.now() + restMs : 0);
   }
 
   /** A single volume follows its stored state, so a deploy or a restart does not make it due. */

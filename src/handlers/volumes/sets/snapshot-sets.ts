@@ -1,28 +1,30 @@
 import { projectOf } from '../../../app/identity.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import type { ClusterView } from '../../../cluster/view.ts';
-import type { Engine } from '../../../docker/engine.ts';
+import type { Container, Engine } from '../../../docker/engine.ts';
 import { holdExecStarts } from '../../../docker/exec-gate.ts';
-import type { ContainerFreezer } from '../../../docker/freezer.ts';
+import { type ContainerFreezer, FREEZE_LIMIT_MS } from '../../../docker/freezer.ts';
 import type { SnapshotSetSteps } from '../../../engine/actions/snapshots.ts';
 import { type Check, combineFindings, errorFinding, okFinding } from '../../../lib/check.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
 import { snapshotsOfVolumes } from '../../../volumes/snapshot-list.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../../volumes/store.ts';
 import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
+import { createFreezeBudget, type FreezeBudget } from './freeze-budget.ts';
 import { setRecordIn } from './members.ts';
 
+interface SetOptions extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'signal' | 'report'> {
+  isForReplication?: boolean | undefined;
+  /** Volume -> a snapshot to use in place of the live volume. */
+  from?: Readonly<Record<string, string>>;
+}
+
 /** Creates the snapshot sets of the apps on this node. See volumes/sets.ts. */
-export interface SnapshotSets extends SnapshotSetSteps {
-  /** @param options `from` has the snapshots to use in place of some live volumes */
-  create(
-    app: string,
-    volumes: readonly string[],
-    options: Parameters<SnapshotSetSteps['create']>[2] & { from?: Readonly<Record<string, string>> },
-  ): Promise<Record<string, string>>;
+export interface SnapshotSets extends SnapshotSetSteps, Pick<FreezeBudget, 'restMs'> {
+  create(app: string, volumes: readonly string[], options: SetOptions): Promise<Record<string, string>>;
   /** Returns the volumes that exist, or that were lost. Omits those that were never created. */
   createdVolumes(volumes: readonly string[]): Promise<string[]>;
   /**
@@ -55,6 +57,7 @@ const FREEZE_HINT =
 export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
   const { node, view, store, engine, freezer, logger } = deps;
   const locked = createKeyedLock();
+  const budget = createFreezeBudget();
   /** For each app, the consecutive sets that were created without a complete freeze. */
   const unfrozen = new Map<string, { count: number; problem: string }>();
 
@@ -80,6 +83,60 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     }
   }
 
+  /** Returns why the writers were not frozen during all of `snapshot`, as in `ContainerFreezer`. */
+  async function snapshotFrozen(
+    app: string,
+    writers: readonly Container[],
+    snapshot: () => Promise<void>,
+    { limitMs, signal }: { limitMs: number; signal: AbortSignal },
+  ) {
+    // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
+    await store.flush({ signal });
+    let frozenMs = 0;
+    const onThawed = (durationMs: number) => {
+      frozenMs = durationMs;
+      logger.debug({ app, frozenMs }, 'Froze the containers for a snapshot set');
+      deps.onFreeze?.(app, frozenMs);
+    };
+    const timed = async () => {
+      const startedAt = performance.now();
+      await snapshot();
+      return performance.now() - startedAt;
+    };
+    const outcome = await freezer.whileFrozen(writers, timed, signal, { limitMs, onThawed });
+    budget.record(app, { limitMs, frozenMs, snapshotMs: outcome.result, isLate: outcome.isLate });
+    return outcome;
+  }
+
+  /** Creates a set during a freeze. It discards the set and tries again as the budget allows. */
+  async function createFrozen(
+    app: string,
+    volumes: readonly string[],
+    writers: readonly Container[],
+    options: Omit<SetOptions, 'report'>,
+    [limitMs = FREEZE_LIMIT_MS, ...laterLimits] = budget.limitsOf(app, options.isForReplication ?? false),
+  ): Promise<{ snapshots: Record<string, string>; problem: string | null }> {
+    const { signal } = options;
+    const discarded = new CoveyError(
+      'timeout',
+      'The containers were thawed before the snapshots were complete.',
+    );
+    let problem: string | null = null;
+    const around = async (snapshot: () => Promise<void>) => {
+      const outcome = await snapshotFrozen(app, writers, snapshot, { limitMs, signal });
+      if (outcome.isLate && laterLimits.length > 0) throw discarded;
+      problem = outcome.problem;
+    };
+    try {
+      const snapshots = await store.snapshotSet(volumes, { ...options, around });
+      return { snapshots, problem };
+    } catch (thrown) {
+      if (thrown !== discarded) throw thrown;
+      logger.info({ app }, `Taking a snapshot set again. ${discarded.message}`);
+      return createFrozen(app, volumes, writers, options, laterLimits);
+    }
+  }
+
   const create: SnapshotSets['create'] = async (
     app,
     volumes,
@@ -92,24 +149,18 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
       volumes.filter((volume) => !(volume in from)),
       signal,
     );
-    let { problem } = found;
-    const frozen = async (snapshot: () => Promise<void>) => {
-      // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
-      await store.flush({ signal });
-      const outcome = await freezer.whileFrozen(found.writers, snapshot, signal, (frozenMs) => {
-        logger.debug({ app, frozenMs }, 'Froze the containers for a snapshot set');
-        deps.onFreeze?.(app, frozenMs);
-      });
-      problem = outcome.problem;
-    };
-    const around = found.writers.length > 0 ? frozen : undefined;
-    const snapshots = await store.snapshotSet(volumes, { signal, isForReplication, around, from });
+    const options = { signal, isForReplication, from };
+    const { snapshots, problem } =
+      found.writers.length > 0
+        ? await createFrozen(app, volumes, found.writers, options)
+        : { snapshots: await store.snapshotSet(volumes, options), problem: found.problem };
     recordFreeze(app, problem);
     if (problem !== null) report?.(`The snapshots may not be from the same instant. ${singleLine(problem)}`);
     return snapshots;
   };
 
   return {
+    restMs: budget.restMs,
     isUsedBy: (app) => setRecordIn(view(), app) !== undefined,
     create: (app, volumes, options) => locked(app, () => create(app, volumes, options), options.signal),
 

@@ -1,6 +1,8 @@
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { closeSync, openSync, statSync } from 'node:fs';
+import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { findFreezerCgroups, requestFreeze } from '../../../../src/docker/cgroup-freezer.ts';
@@ -59,10 +61,10 @@ afterAll(async () => {
   await rm(stateDir, { recursive: true });
 });
 
-const openFreezer = (options: { cgroups?: string; limitMs?: number } = {}) =>
+const openFreezer = (options: { cgroups?: string } = {}) =>
   openContainerFreezer({ engine, stateDir, logger, cgroups: CGROUPS, ...options });
 
-async function openSets(cgroups = CGROUPS) {
+async function openSets(cgroups = CGROUPS, overrides = {}) {
   const fields = { repo_url: 'r', branch: 'b', master: 'n1', volumes: VOLUMES, settings: {} };
   const apps = [{ name: APP, index: 1, record: parseRecord(APP, JSON.stringify(fields)) }];
   const view = () => ({ apps, maintenance: new Set<string>(), members: [] });
@@ -73,6 +75,7 @@ async function openSets(cgroups = CGROUPS) {
     engine,
     freezer: await openFreezer({ cgroups }),
     logger,
+    ...overrides,
   });
 }
 
@@ -114,6 +117,28 @@ describe('a snapshot set of a running app', () => {
     await expectSetsToAgree(unified, 2);
   });
 
+  it('does not keep the app frozen while the disk stalls, and is taken again afterwards', async () => {
+    const freezes: number[] = [];
+    const reports: string[] = [];
+    let stall: Promise<unknown> | undefined;
+    async function flush(): Promise<void> {
+      await store.flush();
+      if (stall) return;
+      await runCommand('fsfreeze', ['--freeze', disk.path]);
+      // The delay is the stall.
+      stall = delay(5_000).then(() => runCommand('fsfreeze', ['--unfreeze', disk.path]));
+    }
+    const sets = await openSets(CGROUPS, {
+      store: { ...store, flush },
+      onFreeze: (_, ms) => freezes.push(ms),
+    });
+    const before = (await store.snapshots()).length;
+    await sets.create(APP, VOLUMES, { signal, report: (text) => reports.push(text) }).finally(() => stall);
+    expect(freezes[0]).toBeLessThan(4_000);
+    expect(reports).toEqual([]);
+    expect(await store.snapshots()).toHaveLength(before + VOLUMES.length);
+  });
+
   it('is created without a freezer, and the third such set is reported', async () => {
     const sets = await openSets(stateDir);
     const states: string[] = [];
@@ -131,16 +156,38 @@ describe('a frozen container', () => {
     const freezer = await openFreezer();
     const fail = () => Promise.reject(new CoveyError('failed', 'The disk is full.'));
     const times: number[] = [];
-    await expect(freezer.whileFrozen([writer], fail, signal, (ms) => times.push(ms))).rejects.toThrow(
-      'The disk is full.',
-    );
+    await expect(
+      freezer.whileFrozen([writer], fail, signal, { onThawed: (ms) => times.push(ms) }),
+    ).rejects.toThrow('The disk is full.');
     expect(times).toEqual([expect.any(Number)]);
     await expectWriting();
   });
 
   it('is thawed at the time limit while the work continues', async () => {
-    const freezer = await openFreezer({ limitMs: 200 });
-    expect((await freezer.whileFrozen([writer], expectWriting, signal)).problem).toMatch(/within|limit/);
+    const freezer = await openFreezer();
+    expect((await freezer.whileFrozen([writer], expectWriting, signal, { limitMs: 200 })).problem).toMatch(
+      /within|limit/,
+    );
+  });
+
+  it("is thawed at the time limit while all of the peer's I/O threads are blocked", async () => {
+    const fifo = path.join(stateDir, 'fifo');
+    await runCommand('mkfifo', [fifo]);
+    const size = () => statSync(path.join(store.volumePath(`${APP}_a`), 'count')).size;
+    async function work(): Promise<void> {
+      const blocked = Array.from({ length: 128 }, async () => (await open(fifo, 'r')).close());
+      try {
+        await expect.poll(size, { timeout: 8_000 }).toBeGreaterThan(size());
+      } finally {
+        const descriptor = openSync(fifo, 'r+');
+        await Promise.all(blocked);
+        closeSync(descriptor);
+      }
+    }
+    const freezer = await openFreezer();
+    expect((await freezer.whileFrozen([writer], work, signal, { limitMs: 2_000 })).problem).toMatch(
+      /longer than the freeze limit/,
+    );
   });
 
   it('is thawed by an abort while the work continues', async () => {
@@ -149,8 +196,10 @@ describe('a frozen container', () => {
       abort.abort();
       return expectWriting();
     };
-    const freezer = await openFreezer({ limitMs: 60_000 });
-    expect((await freezer.whileFrozen([writer], work, abort.signal)).problem).not.toBeNull();
+    const freezer = await openFreezer();
+    expect(
+      (await freezer.whileFrozen([writer], work, abort.signal, { limitMs: 60_000 })).problem,
+    ).not.toBeNull();
   });
 
   it('is thawed when the peer starts after a crash', async () => {

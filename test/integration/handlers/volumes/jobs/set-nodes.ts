@@ -64,6 +64,7 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
     'sets',
   );
   const round = async () => (await kind.jobs(view))[0]?.run(AbortSignal.timeout(30_000));
+  const dueAt = async () => (await kind.jobs(view))[0]?.due;
 
   /** Stores the journal of a deploy whose only step has started. */
   function putJournal(stepKind: keyof typeof ACTIONS, committed: boolean, results = {}) {
@@ -74,5 +75,5 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
     const entry = { ...operation, steps, begun: ['s'], results, committed };
     return kv.put(`${JOURNAL_PREFIX}${name}`, JSON.stringify(entry));
   }
-  return { ...nodes, record, gate, sets, replicas, faults, round, putJournal };
+  return { ...nodes, record, gate, sets, replicas, faults, round, dueAt, putJournal };
 }

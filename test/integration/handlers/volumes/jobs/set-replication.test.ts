@@ -1,6 +1,7 @@
 import { readdir, writeFile } from 'node:fs/promises';
 import { describe, expect, it, vi } from 'vitest';
 import { adoptStep } from '../../../../../src/engine/actions/restore.ts';
+import { HOUR_MS } from '../../../../../src/lib/durations.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { newestCompleteSet } from '../../../../../src/volumes/sets.ts';
 import type { VolumeStore } from '../../../../../src/volumes/store.ts';
@@ -155,6 +156,14 @@ describe('the replication of snapshot sets', () => {
     await round();
     expect(await names(store)).toHaveLength(4);
     expect(await newestSet(slave.store)).toEqual((await names(store)).slice(2));
+  });
+
+  it('postpones the next round while the app rests after a long freeze', async () => {
+    const { sets, round, dueAt } = await setUpSetReplication();
+    await round();
+    expect(await dueAt()).toBeLessThanOrEqual(Date.now() + HOUR_MS);
+    vi.spyOn(sets, 'restMs').mockReturnValue(3 * HOUR_MS);
+    expect(await dueAt()).toBeGreaterThan(Date.now() + 2 * HOUR_MS);
   });
 
   it('creates no snapshots on a master that has been replaced', async () => {
