@@ -129,7 +129,11 @@ const staticFiles: Plugin = {
 };
 
 const program = defineConfig({
-  input: { covey: 'src/cli/main.ts', peer: 'src/peer/main.ts' },
+  input: {
+    covey: 'src/cli/main.ts',
+    peer: 'src/peer/main.ts',
+    'renewal-thread': 'src/lease/renewal-thread-main.ts',
+  },
   platform: 'node',
   transform: { target: 'node20', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
   plugins: [withoutSsh, lazyHttpExports, modulePaths, ascii, licences],

@@ -27,6 +27,8 @@ export interface Memory {
   waitingOrders(node: string): readonly Fact<'order'>[];
   /** The apps whose sites a node has last reported as failing. */
   failingSites(node: string): readonly Fact<'site'>[];
+  /** The apps that a node has last reported as paused or stopped by its lease. */
+  pausedApps(node: string): readonly Fact<'paused'>[];
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */
   isConsulReachable(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */

@@ -38,6 +38,7 @@ export const STATUS_REASONS = {
   'proxy-config-rejected': error('service'),
   'swarm-key-invalid': error('service'),
   'container-failing': error('service'),
+  'app-paused': error('service'),
   'app-not-running': error('service'),
   'service-down': error('service'),
   'quorum-lost': error('service'),

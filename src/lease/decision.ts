@@ -22,10 +22,12 @@ export interface FailoverSituation {
     | {
         covers: boolean;
         guarded: boolean;
-        /** The watchdog on the master stops the app even if the peer does not. */
+        /** The watchdog on the master freezes the app even if the peer does not. */
         watched?: boolean;
         /** The master has stopped the app for the slave to take over. */
         released?: boolean;
+        /** How long the master may run the app after a renewal. The record may have a shorter `after` by now. */
+        termMs?: number;
         /**
          * The time since this node saw the last renewal, or since it first saw the lease if there
          * was none.
@@ -65,7 +67,7 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
   const { master, state, lease, reachedBy, unfinishedOn } = situation;
   const delay = failoverDelayMs(situation);
   const isDue = lease !== undefined && lease.silentFor >= delay - FAILOVER_HEAD_START_MS;
-  // The app has stopped, or soon will have, even though its master responds.
+  // The app is stopped or frozen, or soon will be, even though its master responds.
   const isStopped = lease?.released || (lease?.watched && lease.guarded && isDue);
   if (!situation.isConsulReachable) return wait('Consul is unreachable');
   if (state === undefined) return wait(`${master} is not a Consul member`);
@@ -110,7 +112,7 @@ export const doesMasterRespond = ({ state, reachedBy, lease }: FailoverSituation
 export function failoverDelayMs(situation: FailoverSituation): number {
   const { after, lease } = situation;
   if (lease?.released) return 0;
-  return doesMasterRespond(situation) ? Math.max(after, BROKEN_MASTER_DELAY_MS) : after;
+  return Math.max(after, lease?.termMs ?? 0, doesMasterRespond(situation) ? BROKEN_MASTER_DELAY_MS : 0);
 }
 
 /** Returns why the slave would not take over if the master were lost, apart from waiting times. */
@@ -119,7 +121,8 @@ export function failoverObstacle(situation: FailoverSituation): string | undefin
   if (state !== 'alive') return reasonOf(decideFailover(situation));
   if (lease?.covers && lease.guarded && !lease.watched && isAbandoned(lease))
     return `${situation.master} is alive, but does not renew its lease`;
-  const expiredLease = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor: after };
+  const silentFor = Math.max(after, lease?.termMs ?? 0);
+  const expiredLease = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor };
   return reasonOf(
     decideFailover({
       ...situation,

@@ -1,33 +1,42 @@
+import type { Kv } from '../consul/kv.ts';
 import type { Clock } from '../lib/clock.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { ObservedLease } from './observer.ts';
-import { LEASE_PROMISE_MS, TIMER_SLACK_MS } from './timing.ts';
-import { slaveInLease } from './value.ts';
+import { promiseMs, TIMER_SLACK_MS } from './timing.ts';
+import { leaseKey, parseLease, slaveInLease, termInLease } from './value.ts';
 
 interface LeaseExpiryDeps {
+  kv: Pick<Kv, 'get'>;
   /** Returns the master's lease as this node sees it now. */
   observe(): ObservedLease | undefined;
   /** Calls `LeaseObserver.withdraw` on the slave. */
-  withdraw(slave: string): Promise<number>;
+  withdraw(slave: string, termMs: number): Promise<number>;
   time: Clock;
 }
 
 /**
- * Waits until a master has stopped an app with automatic failover, for lack of both a renewal in Consul
- * and a confirmation by its slave. Returns at once for any other app.
- * @throws CoveyError `refused` if the master gets either
+ * Waits until a master has frozen an app with automatic failover, for lack of both a renewal in Consul
+ * and a confirmation by its slave. Returns at once for any other app. The app stays frozen only if the
+ * caller holds its lock.
+ * @throws CoveyError `refused` if the master gets either, and the errors of `Kv`
  */
 export async function waitUntilLeaseExpires(
-  { observe, withdraw, time }: LeaseExpiryDeps,
+  { kv, observe, withdraw, time }: LeaseExpiryDeps,
   { app, master }: { app: string; master: string },
   signal: AbortSignal,
 ): Promise<void> {
   async function remainingMs(): Promise<number> {
     const observed = observe();
-    if (!observed?.lease.apps.includes(app)) return 0;
-    const slave = slaveInLease(observed.lease, app);
-    const promisedMs = slave === undefined ? 0 : await withdraw(slave);
-    return Math.max(0, LEASE_PROMISE_MS - observed.silentFor, promisedMs);
+    // This node may not have seen the last renewal yet.
+    const found = await kv.get(leaseKey(master), { consistent: true, signal });
+    const lease = found && parseLease(found.value);
+    if (!lease?.apps.includes(app)) return 0;
+    const isSeen =
+      observed?.lease.incarnation === lease.incarnation && observed.lease.counter === lease.counter;
+    const termMs = termInLease(lease, app);
+    const slave = slaveInLease(lease, app);
+    const promisedMs = slave === undefined ? 0 : await withdraw(slave, termMs);
+    return Math.max(0, promiseMs(termMs) - (isSeen ? observed.silentFor : 0), promisedMs);
   }
   const waitMs = await remainingMs();
   if (waitMs === 0) return;

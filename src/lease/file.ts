@@ -18,9 +18,11 @@ const storedLeaseSchema = z.object({
   apps: z.array(z.string()),
   /** For each app, the slaves that a lease in Consul may name. */
   slaves: z.record(z.string(), z.array(z.string())).optional(),
+  /** The fields of `CoveredApp` for each app. Version 0.4.0 does not store them. */
+  validity: z.record(z.string(), z.object({ validAt: z.number().nullable(), termMs: z.number() })).optional(),
   confirmations: confirmationsSchema.optional(),
   guarded: z.boolean(),
-  /** The apps whose master this node is known to be, and that the lease has not stopped. */
+  /** The apps whose lease is valid, and that it has not killed. Version 0.4.0 needs them. */
   running: z.array(z.string()).optional(),
   /** The apps with a handover. */
   handovers: z.array(z.string()).optional(),
@@ -36,6 +38,6 @@ export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseF
   return openStateFile(join(directory, 'lease.json'), {
     schema: storedLeaseSchema.nullable(),
     empty: null,
-    loss: logStateLoss(logger, 'apps with automatic failover are stopped unless Consul responds'),
+    loss: logStateLoss(logger, 'apps with automatic failover are frozen until Consul responds'),
   });
 }

@@ -8,41 +8,45 @@ import type { Logger } from '../lib/logger.ts';
 import { poll } from '../lib/retry.ts';
 import { logFailedWrite } from '../lib/state-file.ts';
 import { createLeaseConfirmations, type RequestConfirmation } from './confirmations.ts';
-import { createLeaseEnforcer, type RestartApp } from './enforcer.ts';
+import { ANY_SLAVE, createCoverage, freezeTimeOf, type LeasedApps, type QuietPeriod } from './coverage.ts';
+import { createLeaseEnforcer, type EnforcerDeps, type LeaseEnforcer, type RestartApp } from './enforcer.ts';
 import type { LeaseFile } from './file.ts';
 import { createHandovers, type Handovers } from './handovers.ts';
-import type { StopApps } from './stopping.ts';
+import type { AcceptedRenewal } from './stall-renewals.ts';
 import {
+  DEFAULT_LEASE_TERM_MS,
+  HANDOVER_GRACE_SECONDS,
   HANDOVER_KILL_AFTER_MS,
+  KILL_FROZEN_AFTER_MS,
   LEASE_CHECK_INTERVAL_MS,
   LEASE_CONFIRM_AFTER_MS,
   LEASE_CONFIRM_INTERVAL_MS,
-  LEASE_PROMISE_MS,
+  LEASE_EPOCH_INTERVAL_MS,
   LEASE_RENEW_INTERVAL_MS,
   LEASE_RENEW_RETRY_MS,
   LEASE_RENEW_TIMEOUT_MS,
-  LEASE_STARTUP_GRACE_MS,
-  LEASE_STOP_AFTER_MS,
-  WATCHDOG_FREEZE_AFTER_MS,
-  WATCHDOG_KILL_AFTER_MS,
+  LEASE_SLOW_TIMEOUT_MS,
+  MAX_LEASE_TERM_MS,
+  renewalGapMs,
   WATCHDOG_SLACK_MS,
 } from './timing.ts';
-import { formatLease, type Lease, leaseKey, parseLease, slaveInLease } from './value.ts';
-import type { AppDeadline, Watchdog } from './watchdog.ts';
+import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
+import type { AppDeadline } from './watchdog.ts';
 
 const MAX_EARLIER_INCARNATIONS = 100;
 
-/** Stands for the slave of an app in a lease that names none. It never confirms the lease. */
-const ANY_SLAVE = '';
+/** One in this many consecutive attempts to renew the lease has the longer timeout. */
+const RENEWAL_CYCLE = 4;
 
-export interface LeaseKeeperDeps {
+const NEVER = Number.NEGATIVE_INFINITY;
+
+export interface LeaseKeeperDeps extends EnforcerDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'transaction'>;
-  stop: StopApps;
   /** If absent, no slave confirms the lease. */
   confirm?: RequestConfirmation;
-  /** If absent, only this peer stops the apps. */
-  watchdog?: Watchdog;
+  /** Is called after each renewal with which the renewal thread may continue. */
+  onRenewed?(renewal: AcceptedRenewal): void;
   /** How long the keeper leaves the lease and the apps to the watchdog before it starts. */
   delayMs?: number;
   file: LeaseFile;
@@ -52,28 +56,29 @@ export interface LeaseKeeperDeps {
   logger: Pick<Logger, 'info' | 'warn' | 'error'>;
 }
 
+/** The keeper's access to the app records. */
+export interface LeaseRecords {
+  /** Returns this node's apps with automatic failover, or undefined if they are not known yet. */
+  apps(): readonly string[] | undefined;
+  /** Returns the slave of one of the apps, and its failover delay in milliseconds. */
+  failoverOf(app: string): { slave: string; afterMs: number } | undefined;
+  /** Returns whether every peer respects terms longer than the default. */
+  supportsTerms(): boolean;
+  /** Queries Consul's leader for the app. The result is `undecided` while a failover may be in progress. */
+  locate(app: string, signal: AbortSignal): Promise<'here' | 'moved' | 'undecided'>;
+  /** Restarts a killed app once its lease is valid again. */
+  start: RestartApp;
+}
+
 /**
- * Renews this node's lease for its apps with automatic failover, and stops an app if it cannot, unless
- * the app's slave confirms the lease. An app stays covered until Consul has accepted a lease that omits it.
+ * Renews this node's lease for its apps with automatic failover. If it cannot, and an app's slave does not
+ * confirm the lease either, the app is frozen until it is known whether it has failed over.
  */
-export interface LeaseKeeper {
-  /**
-   * Connects the keeper to the app records.
-   * @param apps returns this node's apps with automatic failover, or undefined if not yet known
-   * @param start restarts the stopped apps once the lease is held again
-   * @param slaveOf returns the slave of one of the apps
-   */
-  trackApps(
-    apps: () => readonly string[] | undefined,
-    start: RestartApp,
-    slaveOf?: (app: string) => string | undefined,
-  ): void;
+export interface LeaseKeeper extends Pick<LeaseEnforcer, 'interruptionOf' | 'requestRestart'> {
+  trackApps(records: LeaseRecords): void;
   /** Returns whether a lease in Consul may name the app, so that its slave may take it over. */
   covers(app: string): boolean;
-  /**
-   * Returns true if the app must not start here, because the lease may have expired or the app's
-   * master is not known yet. It is known for an app that has kept running since the previous peer.
-   */
+  /** Returns true if the app must not run here, because it may have failed over. */
   forbids(app: string): boolean;
   handovers: Pick<Handovers, 'apps' | 'release' | 'end'> & {
     /**
@@ -85,15 +90,15 @@ export interface LeaseKeeper {
   /** Maintains the lease until `close` is called. Never throws. */
   run(): Promise<void>;
   /**
-   * Records in the lease that the peer is stopping while its apps keep running. If that fails, it
-   * stops the apps whose slaves do not confirm the lease.
-   * @param options.isFailure lets the lease expire instead, as after a crash
+   * Records in the lease that the peer is stopping while its apps keep running. If that fails, the
+   * apps are frozen as after a crash.
+   * @param options.isFailure lets the lease expire instead
    */
   close(options?: { isFailure: boolean }): Promise<void>;
 }
 
 export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
-  const { node, kv, file, boot, time, logger, watchdog, delayMs = 0 } = deps;
+  const { node, kv, file, boot, time, logger, watchdog, confirm, delayMs = 0 } = deps;
   const key = leaseKey(node);
   const incarnation = randomUUID();
   const closing = new AbortController();
@@ -105,81 +110,62 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     previousIncarnation === undefined
       ? []
       : [previousIncarnation, ...(previous?.earlier ?? [])].slice(0, MAX_EARLIER_INCARNATIONS);
-  let desiredApps: () => readonly string[] | undefined = () => undefined;
-  let start: RestartApp = async () => false;
-  let slaveOf: (app: string) => string | undefined = () => undefined;
-  /** The apps that a lease in Consul may name, each with the slaves that may therefore take it over. */
-  let covered = new Map(
-    (previous?.guarded ? previous.apps : []).map((app) => [app, previous?.slaves?.[app] ?? [ANY_SLAVE]]),
-  );
-  let renewedAt = (isSameBoot ? previous?.renewedAt : null) ?? Number.NEGATIVE_INFINITY;
-  /** Until this time, a starting peer tries to renew the lease before it stops any app. */
-  let graceUntil = isSameBoot ? time.now() + delayMs + LEASE_STARTUP_GRACE_MS : Number.NEGATIVE_INFINITY;
-  /**
-   * The previous incarnation's state is missing, and the lease has not been read from Consul yet.
-   */
+  let records: LeaseRecords | undefined;
+  const coverage = createCoverage(previous, isSameBoot);
+  /** The renewals that have followed each other without a gap. `since` is infinite after a revocation. */
+  let renewals: QuietPeriod = { since: time.now(), at: (isSameBoot ? previous?.renewedAt : null) ?? NEVER };
+  /** The time until the kill counts from here at the earliest, because a stored time may be outdated. */
+  let doubtedAt = previous && !isSameBoot ? NEVER : time.now();
+  /** The previous incarnation's state is missing, and the lease has not been read from Consul yet. */
   let isStateUnknown = previous === null;
   /** The lease's modifyIndex in Consul, or undefined if it must be read first. */
   let index: number | undefined;
   let counter = 0;
-  /** False once Consul has recorded that this peer stops while its apps keep running. */
-  let isGuarded = true;
   /** The incarnation whose lease this peer has replaced. */
   let follows: string | undefined;
+  /** The covered apps that have another master. */
+  const moved = new Set<string>();
+  const locating = new Set<string>();
+  const errors = createLogFilter();
   const handovers = createHandovers(previous?.handovers ?? []);
-  const enforcer = createLeaseEnforcer(deps.stop, logger);
-  const { confirm } = deps;
+  const enforcer = createLeaseEnforcer(deps);
   const confirmations =
-    confirm &&
-    createLeaseConfirmations(
-      { confirm, renewedAt: () => renewedAt, time, logger },
-      isSameBoot ? previous?.confirmations : {},
-    );
+    confirm && createLeaseConfirmations({ confirm, time, logger }, isSameBoot ? previous?.confirmations : {});
 
-  const isRecent = (at: number) => time.now() - at < LEASE_STOP_AFTER_MS;
-  const isHeld = () => isRecent(renewedAt);
-  /** Returns the time up to which all slaves that may take the app over have confirmed the lease. */
-  const confirmedAt = (app: string) =>
-    Math.min(
-      ...(covered.get(app) ?? [ANY_SLAVE]).map(
-        (slave) => confirmations?.timeOf(slave) ?? Number.NEGATIVE_INFINITY,
-      ),
-    );
-  const validAt = (app: string) => Math.max(renewedAt, confirmedAt(app));
+  const isUnrevoked = () => Number.isFinite(renewals.since);
+  const isHeld = () => isUnrevoked() && time.now() - renewals.at < renewalGapMs(DEFAULT_LEASE_TERM_MS);
   const isHandedOver = (app: string) => handovers.killAt(app) !== undefined;
-  const mayRun = (app: string) => !isHandedOver(app) && isRecent(validAt(app));
-  const expiredApps = () => (isHeld() ? [] : [...covered.keys()].filter((app) => !mayRun(app)));
-  const watchedApps = () => [...new Set([...(isGuarded ? covered.keys() : []), ...handovers.apps()])];
-  /** The apps that the previous peer has just left running. Restarting one of their containers adds no writer. */
-  const inherited = (isSameBoot ? (previous?.running ?? []) : []).filter(
-    (app) => time.now() - validAt(app) < WATCHDOG_KILL_AFTER_MS,
-  );
-  const runningApps = () => (desiredApps() ?? inherited).filter((app) => !enforcer.hasStopped(app));
+  const watchedApps = () => [...new Set([...coverage.apps.keys(), ...handovers.apps()])];
 
-  /** The watchdog kills an app at once if this peer is stopping it, because it will not be thawed. */
   function deadlineOf(app: string): AppDeadline {
-    const freezeAt = Math.min(
-      validAt(app) + WATCHDOG_FREEZE_AFTER_MS,
-      handovers.killAt(app) ?? Number.POSITIVE_INFINITY,
-    );
-    const isStopping = isHandedOver(app) || (!mayRun(app) && time.now() >= graceUntil);
-    // On a full disk, a starting peer has read an outdated `renewedAt`.
-    const killAt = Math.max(validAt(app) + WATCHDOG_KILL_AFTER_MS, graceUntil);
-    return { app, freezeAt, killAt: isStopping ? freezeAt : killAt };
-  }
-  const updateWatchdog = () => watchdog?.setDeadlines(watchedApps().map(deadlineOf));
-
-  /** Adds the apps of a lease to `covered`. Returns whether that has changed anything. */
-  function cover(lease: Pick<Lease, 'apps' | 'slaves'>): boolean {
-    let hasChanged = false;
-    for (const app of lease.apps) {
-      const known = covered.get(app) ?? [];
-      const slave = slaveInLease(lease, app) ?? ANY_SLAVE;
-      if (known.includes(slave)) continue;
-      covered.set(app, [...known, slave]);
-      hasChanged = true;
+    const covered = coverage.apps.get(app);
+    if (covered === undefined || moved.has(app) || isHandedOver(app)) {
+      const orderedAt = moved.has(app) ? NEVER : (handovers.killAt(app) ?? NEVER);
+      const at = Math.min(orderedAt, covered ? freezeTimeOf(covered) : orderedAt);
+      return { app, freezeAt: at, killAt: at };
     }
-    return hasChanged;
+    const freezeAt = freezeTimeOf(covered);
+    const killAt = Math.max(freezeAt, doubtedAt) + KILL_FROZEN_AFTER_MS;
+    return { app, freezeAt, killAt, ...(isHeld() && { validAt: covered.validAt }) };
+  }
+
+  /** Applies the latest renewals and confirmations. Returns the deadlines that the watchdog now has. */
+  function updateDeadlines(): AppDeadline[] {
+    const continued = coverage.apps.size > 0 ? watchdog?.threadRenewal() : undefined;
+    if (continued && continued.since <= renewals.at) renewals.at = Math.max(renewals.at, continued.at);
+    coverage.extend(renewals, (slave) => confirmations?.periodOf(slave));
+    const deadlines = watchedApps().map(deadlineOf);
+    watchdog?.setDeadlines(deadlines);
+    return deadlines;
+  }
+
+  function forbids(app: string): boolean {
+    if (isHandedOver(app) || (isStateUnknown && records?.apps()?.includes(app))) return true;
+    const isOverdue = () => coverage.apps.has(app) && time.now() >= deadlineOf(app).freezeAt;
+    if (!isOverdue()) return false;
+    // The renewal thread may have renewed the lease while the event loop was blocked.
+    if (!signal.aborted) updateDeadlines();
+    return isOverdue();
   }
 
   const persist = (guarded: boolean) =>
@@ -190,69 +176,64 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         incarnation,
         earlier,
         guarded,
-        apps: [...covered.keys()].toSorted(),
-        slaves: Object.fromEntries(covered),
+        ...coverage.stored(),
         confirmations: confirmations?.stored(),
-        running: runningApps(),
+        running: [...coverage.apps.keys()].filter((app) => !forbids(app) && !enforcer.hasKilled(app)),
         handovers: handovers.apps(),
         watched: watchedApps().map(projectOf),
-        renewedAt: Number.isFinite(renewedAt) ? renewedAt : null,
+        renewedAt: Number.isFinite(renewals.at) && isUnrevoked() ? renewals.at : null,
       }),
     );
-
-  /** Resolves to true only if none of the apps was running. */
-  async function stopApps(apps: readonly string[]): Promise<boolean> {
-    if (apps.length === 0) return true;
-    updateWatchdog();
-    return await enforcer.stopAll(apps, time.now() - Math.min(...apps.map(validAt)));
-  }
 
   async function stopForHandover(app: string, through: 'docker' | 'watchdog'): Promise<boolean> {
     const isNew = !isHandedOver(app);
     const orderedAt = time.now();
     handovers.begin(app, through === 'docker' ? orderedAt + HANDOVER_KILL_AFTER_MS : orderedAt);
-    updateWatchdog();
+    enforcer.requestRestart(app);
+    updateDeadlines();
     if (isNew) await persist(true);
-    if (through === 'docker') return await stopApps([app]);
+    if (through === 'docker') return (await enforcer.stop([app], HANDOVER_GRACE_SECONDS)).length > 0;
     await time.sleep(WATCHDOG_SLACK_MS, signal);
     return (watchdog?.appliedAt() ?? 0) > orderedAt;
   }
 
-  async function enforceLoop(): Promise<void> {
-    while (!signal.aborted) {
-      const killed = watchdog?.takeKilled([...covered.keys()]) ?? [];
-      for (const { app, at } of killed) enforcer.noteStopped(app, Date.now() - (time.now() - at));
-      // This makes sure that Docker has noticed, and that the apps are started again.
-      await stopApps(killed.map(({ app }) => app));
-      if (time.now() >= graceUntil) await stopApps(expiredApps());
-      const sleptAt = time.now();
-      await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
-      // An overloaded peer has had no chance to renew the lease, and the watchdog has covered for it.
-      if (time.now() - sleptAt > LEASE_STARTUP_GRACE_MS && watchdog?.appliedAt() !== undefined) {
-        const promises = [...covered.keys()].map((app) => validAt(app) + LEASE_PROMISE_MS);
-        graceUntil = Math.max(graceUntil, Math.min(time.now() + LEASE_STARTUP_GRACE_MS, ...promises));
-      }
-    }
+  /** The handover's own steps stop an app that is handed over. */
+  const enforce = () => enforcer.enforce(updateDeadlines(), isHandedOver);
+
+  /**
+   * Returns the slaves whose confirmation could keep an app running. The slave of an app that has been
+   * killed, or may have failed over, is not asked, so that it is free to take over.
+   */
+  function slavesToAsk(olderThan: number): string[] {
+    const slaves = [...coverage.apps].flatMap(([app, covered]) => {
+      const isLate = Math.min(renewals.at, covered.validAt) < olderThan;
+      if (!isLate || moved.has(app) || isHandedOver(app) || enforcer.hasKilled(app)) return [];
+      return covered.slaves.filter((slave) => {
+        const since = confirmations?.periodOf(slave)?.since ?? time.now();
+        return slave !== ANY_SLAVE && since <= freezeTimeOf(covered);
+      });
+    });
+    return [...new Set(slaves)];
   }
 
-  /** The slave of an app that has been stopped is not asked, so that it is free to take over. */
-  async function requestConfirmations(until: AbortSignal): Promise<void> {
-    const running = [...covered].filter(([app]) => mayRun(app) || time.now() < graceUntil);
-    const slaves = new Set(running.flatMap(([, each]) => each).filter((slave) => slave !== ANY_SLAVE));
-    if (confirmations === undefined || slaves.size === 0) return;
-    await confirmations.request([...slaves], until);
-    if (!until.aborted) updateWatchdog();
+  async function requestConfirmation(slave: string): Promise<void> {
+    await confirmations?.request(slave, signal);
+    if (signal.aborted) return;
+    updateDeadlines();
+    // A restarted peer needs the epochs.
+    if (!isHeld()) void persist(true);
   }
 
   async function confirmLoop(): Promise<void> {
-    const confirm = async () => {
-      if (time.now() - renewedAt > LEASE_CONFIRM_AFTER_MS && covered.size > 0) {
-        await requestConfirmations(signal);
-        // A restarted peer needs the epochs. `close` stores the last state itself.
-        if (!signal.aborted && !isHeld()) void persist(true);
-      }
+    let epochsDueAt = NEVER;
+    const askSlaves = () => {
+      // A slave of version 0.4.0 would delay a handover after each confirmation.
+      const areEpochsDue = time.now() >= epochsDueAt && isHeld() && records?.supportsTerms() === true;
+      if (areEpochsDue) epochsDueAt = time.now() + LEASE_EPOCH_INTERVAL_MS;
+      const olderThan = areEpochsDue ? Number.POSITIVE_INFINITY : time.now() - LEASE_CONFIRM_AFTER_MS;
+      for (const slave of slavesToAsk(olderThan)) void requestConfirmation(slave);
     };
-    await poll(confirm, { intervalMs: LEASE_CONFIRM_INTERVAL_MS, clock: time }, signal);
+    await poll(askSlaves, { intervalMs: LEASE_CONFIRM_INTERVAL_MS, clock: time }, signal);
   }
 
   /**
@@ -268,65 +249,121 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   }
 
   /**
-   * Reads the lease and returns its index. A foreign lease means that ours was lost, so the apps
-   * whose slaves have not confirmed it are stopped before it is acquired again.
+   * Reads the lease and returns its index. A foreign lease means that any app may have failed over,
+   * whatever the clock shows: it may have stood still while the machine was paused.
    */
   async function readLease(deadline: AbortSignal): Promise<number> {
     const found = await kv.get(key, { consistent: true, signal: deadline });
     isStateUnknown = false;
     const lease = found && parseLease(found.value);
+    const isForeign = found !== undefined && !isOurs(found);
     // A renewal that got no response may have been applied late.
-    if (lease?.guarded) cover(lease);
-    for (const app of Object.keys(lease?.released ?? {}))
-      if (!isHandedOver(app)) handovers.begin(app, Number.NEGATIVE_INFINITY);
-    if (lease && lease.incarnation !== incarnation) follows = lease.incarnation;
-    if (found === undefined || isOurs(found)) return found?.modifyIndex ?? 0;
-    renewedAt = Number.NEGATIVE_INFINITY;
-    graceUntil = Number.NEGATIVE_INFINITY;
-    while (!(await stopApps(expiredApps()))) {
-      signal.throwIfAborted();
-      await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
+    if (lease?.guarded) coverage.add(lease, isForeign ? NEVER : renewals.at);
+    for (const app of Object.keys(lease?.released ?? {})) if (!isHandedOver(app)) handovers.begin(app, NEVER);
+    if (lease?.incarnation === incarnation) counter = Math.max(counter, lease.counter);
+    else if (lease) follows = lease.incarnation;
+    if (isForeign && isUnrevoked()) {
+      coverage.revoke(renewals.at);
+      renewals.since = Number.POSITIVE_INFINITY;
+      doubtedAt = time.now();
     }
-    return found.modifyIndex;
+    updateDeadlines();
+    return found?.modifyIndex ?? 0;
+  }
+
+  /** Finds out whether an app has failed over, after a renewal at `renewedAt` that came too late for it. */
+  async function locate(app: string, renewedAt: number): Promise<void> {
+    if (records === undefined || locating.has(app)) return;
+    locating.add(app);
+    const deadline = startDeadline(time, LEASE_SLOW_TIMEOUT_MS, signal);
+    try {
+      const location = await records.locate(app, deadline.signal);
+      if (signal.aborted || location === 'undecided' || doubtedAt > renewedAt) return;
+      if (location === 'moved') moved.add(app);
+      else {
+        moved.delete(app);
+        coverage.validate(app, renewedAt);
+      }
+      updateDeadlines();
+      if (location === 'moved' && (await enforcer.stop([app], 0)).length > 0) forgetIfUnnamed(app);
+      errors.clear(app);
+    } catch (thrown) {
+      const { message } = asCoveyError(thrown);
+      if (!signal.aborted && errors.isNew(message, app))
+        logger.warn({ app }, `Cannot check whether the app has failed over: ${message}`);
+    } finally {
+      deadline.done();
+      locating.delete(app);
+    }
+  }
+
+  function forgetIfUnnamed(app: string): void {
+    if (records?.apps()?.includes(app) ?? true) return;
+    coverage.remove(app);
+    moved.delete(app);
+  }
+
+  /** Records that Consul has accepted a lease for these apps, which was sent at `sentAt`. */
+  function noteAccepted(named: LeasedApps, sentAt: number): void {
+    updateDeadlines();
+    renewals = { since: isHeld() ? renewals.since : time.now(), at: Math.max(renewals.at, sentAt) };
+    updateDeadlines();
+    coverage.replace(named, sentAt);
+    updateDeadlines();
+    for (const [app, { validAt }] of coverage.apps) if (validAt < sentAt) void locate(app, sentAt);
+  }
+
+  /** Until the records are known, an app keeps its term and the slave that was added last. */
+  function describeApps(apps: readonly string[]): LeasedApps {
+    const supportsTerms = records?.supportsTerms();
+    const described = apps.map((app) => {
+      const [failover, covered] = [records?.failoverOf(app), coverage.apps.get(app)];
+      const termMs = Math.min(failover?.afterMs ?? covered?.termMs ?? 0, MAX_LEASE_TERM_MS);
+      return { app, slave: failover?.slave ?? covered?.slaves.at(-1) ?? ANY_SLAVE, termMs };
+    });
+    const slaves = described.flatMap(({ app, slave }) => (slave === ANY_SLAVE ? [] : [[app, slave]]));
+    const terms = described.flatMap(({ app, termMs }) =>
+      supportsTerms !== false && termMs > DEFAULT_LEASE_TERM_MS ? [[app, termMs]] : [],
+    );
+    return {
+      apps: [...apps],
+      slaves: Object.fromEntries(slaves),
+      ...(terms.length > 0 && { terms: Object.fromEntries(terms) }),
+    };
   }
 
   /** Makes one attempt to write the lease for these apps. Returns whether Consul accepted it. */
   async function renew(apps: readonly string[], guarded: boolean, deadline: AbortSignal): Promise<boolean> {
     index ??= await readLease(deadline);
     const sentAt = time.now();
-    // If no valid lease has named any app, no takeover can have happened before this renewal.
-    if (covered.size === 0) renewedAt = sentAt;
-    // Before the records are known, an app keeps the slave that was added last.
-    const named = apps.map((app) => [app, slaveOf(app) ?? covered.get(app)?.at(-1) ?? ANY_SLAVE] as const);
-    const slaves = Object.fromEntries(named.filter(([, slave]) => slave !== ANY_SLAVE));
+    const named = describeApps(apps);
     // Store new apps on disk first, because Consul may apply the write without responding.
-    if (cover({ apps: [...apps], slaves })) {
-      updateWatchdog();
+    if (coverage.add(named, sentAt)) {
+      updateDeadlines();
       await persist(true);
     }
     counter += 1;
     const { released, accepted } = handovers.nextLease();
-    const value = formatLease({
+    const lease: Lease = {
       incarnation,
       counter,
-      apps: [...apps],
-      slaves,
+      ...named,
       guarded,
       ...(follows && { follows }),
       ...(watchdog?.appliedAt() !== undefined && { watched: true }),
       ...(Object.keys(released).length > 0 && { released }),
-    });
+    };
     const expected = index;
     // The outcome of the write, and so the index, is unknown until there is a response.
     index = undefined;
+    const value = formatLease(lease);
     const result = await kv.transaction([{ op: 'cas', key, value, index: expected }], deadline);
     if (!result.ok) return false;
     index = result.indexes.get(key);
-    renewedAt = sentAt;
-    covered = new Map(named.map(([app, slave]) => [app, [slave]]));
     accepted();
-    isGuarded &&= guarded;
-    updateWatchdog();
+    noteAccepted(guarded ? named : { apps: [] }, sentAt);
+    // Without a watchdog, a blocked peer must let its lease expire, because it could freeze nothing.
+    if (guarded && lease.watched) deps.onRenewed?.({ key, lease, sentAt });
     const persisted = persist(guarded);
     if (!guarded) await persisted;
     return true;
@@ -334,34 +371,30 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
 
   /** Deletes the lease when no app needs it any longer. */
   async function deleteLease(deadline: AbortSignal): Promise<void> {
-    index ??= await readLease(deadline);
-    if (index > 0) {
-      const expected = index;
-      index = undefined;
-      const result = await kv.transaction([{ op: 'delete-cas', key, index: expected }], deadline);
-      if (!result.ok) return;
-    }
+    const expected = index ?? (await readLease(deadline));
     index = undefined;
-    covered.clear();
-    updateWatchdog();
-    await persist(false);
+    const sentAt = time.now();
+    if (expected > 0 && !(await kv.transaction([{ op: 'delete-cas', key, index: expected }], deadline)).ok)
+      return;
+    noteAccepted({ apps: [] }, sentAt);
+    await persist(coverage.apps.size > 0);
   }
 
-  async function syncLease(): Promise<boolean> {
-    const isIdle = () => covered.size === 0 && (desiredApps() ?? []).length === 0;
+  async function syncLease(timeoutMs: number): Promise<boolean> {
+    const isIdle = () => coverage.apps.size === 0 && (records?.apps() ?? []).length === 0;
     if (isIdle() && !isStateUnknown) {
       // No slave can take an app over.
       const hadHandovers = handovers.apps().length > 0;
       handovers.nextLease().accepted();
-      updateWatchdog();
+      updateDeadlines();
       if (hadHandovers) await persist(false);
       return true;
     }
-    const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, signal);
+    const deadline = startDeadline(time, timeoutMs, signal);
     try {
       if (isStateUnknown) index = await readLease(deadline.signal);
       if (isIdle()) return true;
-      const apps = desiredApps() ?? [...covered.keys()];
+      const apps = records?.apps() ?? [...coverage.apps.keys()];
       if (apps.length > 0) return await renew(apps, true, deadline.signal);
       await deleteLease(deadline.signal);
       return true;
@@ -371,68 +404,76 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   }
 
   async function renewLoop(): Promise<void> {
-    const errors = createLogFilter();
+    let failures = 0;
     const sync = async () => {
       let done = false;
       try {
-        done = await syncLease();
+        const mayBeSlow = failures % RENEWAL_CYCLE === RENEWAL_CYCLE - 1;
+        done = await syncLease(mayBeSlow ? LEASE_SLOW_TIMEOUT_MS : LEASE_RENEW_TIMEOUT_MS);
+        failures = 0;
         if (errors.clear()) logger.info('Renewal of the failover lease works again');
       } catch (thrown) {
+        failures += 1;
         const { message } = asCoveyError(thrown);
         if (!signal.aborted && errors.isNew(message))
           logger.warn(`Cannot renew the failover lease: ${message}`);
         // An old lease in Consul may name these apps, so treat them as covered.
-        if (isStateUnknown) cover({ apps: [...(desiredApps() ?? [])] });
+        if (isStateUnknown) coverage.add({ apps: [...(records?.apps() ?? [])] }, NEVER);
       }
-      if (done && (covered.size === 0 || isHeld())) void enforcer.startAgain(start, signal);
+      if (done && records) enforcer.startAgain(records.start, (app) => !forbids(app), signal);
       return done;
     };
     const times = { intervalMs: LEASE_RENEW_INTERVAL_MS, retryMs: LEASE_RENEW_RETRY_MS, clock: time };
     await poll(sync, times, signal);
   }
 
+  /** Returns whether Consul has recorded that the peer stops while its apps keep running. */
+  async function recordShutdown(): Promise<boolean> {
+    const deadline = startDeadline(time, LEASE_SLOW_TIMEOUT_MS, new AbortController().signal);
+    let isRecorded = false;
+    // Retry, because a renewal that was in flight may change the index.
+    while (!isRecorded && isHeld() && !deadline.signal.aborted) {
+      // The caller handles the failure of all attempts.
+      isRecorded = await renew([...coverage.apps.keys()], false, deadline.signal).catch(() => false);
+      if (!isRecorded) await time.sleep(LEASE_RENEW_RETRY_MS, deadline.signal);
+    }
+    deadline.done();
+    return isRecorded;
+  }
+
+  /** Gives the next peer a full term to start in. Without a watchdog, nothing else would freeze the apps. */
+  async function leaveGuarded(): Promise<void> {
+    const closedAt = time.now();
+    const asked = slavesToAsk(Number.POSITIVE_INFINITY);
+    await Promise.all(asked.map((slave) => confirmations?.request(slave, new AbortController().signal)));
+    updateDeadlines();
+    await persist(true);
+    const unconfirmed = [...coverage.apps].flatMap(([app, { validAt }]) => (validAt < closedAt ? [app] : []));
+    if (unconfirmed.length === 0) return;
+    logger.warn(
+      'Apps with automatic failover pause until the peer is back, because it can report its shutdown neither to Consul nor to their slaves',
+    );
+    if (watchdog?.appliedAt() === undefined && !(await deps.freeze(unconfirmed)))
+      await enforcer.stop(unconfirmed, HANDOVER_GRACE_SECONDS);
+  }
+
   return {
-    trackApps: (apps, startAgain, slaves = () => undefined) => {
-      slaveOf = slaves;
-      desiredApps = apps;
-      start = startAgain;
+    trackApps: (current) => {
+      records = current;
     },
-    covers: (app) => covered.has(app),
+    covers: (app) => coverage.apps.has(app),
+    forbids,
+    interruptionOf: enforcer.interruptionOf,
+    requestRestart: enforcer.requestRestart,
     handovers: { ...handovers, stop: stopForHandover },
-    forbids: (app) => {
-      if (isHandedOver(app)) return true;
-      const desired = desiredApps();
-      if (isStateUnknown && desired?.includes(app)) return !isHeld();
-      const isKnown = desired !== undefined || runningApps().includes(app);
-      return covered.has(app) && (!isKnown || !mayRun(app));
-    },
     run: async () => {
       if (delayMs > 0) await time.sleep(delayMs, signal);
+      const enforceLoop = () => poll(enforce, { intervalMs: LEASE_CHECK_INTERVAL_MS, clock: time }, signal);
       await Promise.all([renewLoop(), confirmLoop(), enforceLoop()]);
     },
     close: async (options) => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
-      if (covered.size === 0 || options?.isFailure) return;
-      const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, new AbortController().signal);
-      let isRecorded = false;
-      // Retry, because a renewal that was in flight may change the index.
-      while (!isRecorded && isHeld() && !deadline.signal.aborted) {
-        // If all attempts fail, the apps are stopped below.
-        isRecorded = await renew([...covered.keys()], false, deadline.signal).catch(() => false);
-        if (!isRecorded) await time.sleep(LEASE_RENEW_RETRY_MS, deadline.signal);
-      }
-      deadline.done();
-      if (isRecorded) return;
-      // As after a crash of the peer, the watchdog stops the apps unless the next peer starts in time.
-      const closedAt = time.now();
-      await requestConfirmations(new AbortController().signal);
-      await persist(true);
-      const unconfirmed = [...covered.keys()].filter((app) => confirmedAt(app) < closedAt);
-      if (unconfirmed.length > 0)
-        logger.warn(
-          'Stopping apps with automatic failover because the peer can report its shutdown neither to Consul nor to their slaves',
-        );
-      await stopApps(unconfirmed);
+      if (coverage.apps.size > 0 && !options?.isFailure && !(await recordShutdown())) await leaveGuarded();
     },
   };
 }

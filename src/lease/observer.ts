@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../app/keys.ts';
-import { LEASE_PROMISE_MS } from './timing.ts';
+import { DEFAULT_LEASE_TERM_MS, promiseMs } from './timing.ts';
 import { type Lease, parseLease } from './value.ts';
 
 /** The last observation of a node's lease. Times are readings of the `now` clock. */
@@ -45,15 +45,16 @@ export interface LeaseObserver {
   /** A confirmation by this node counts as a renewal. */
   leaseOf(node: string): ObservedLease | undefined;
   /**
-   * Promises a master not to take over its apps for `LEASE_PROMISE_MS`. Returns the epoch, which changes
+   * Promises a master not to take over its apps during their terms. Returns the epoch, which changes
    * with each successful `withdraw` and with each restart of this peer.
    */
   confirm(master: string): string;
   /**
    * Must return 0 before a failover starts an app of the master. It then changes the epoch, so that no
    * later confirmation revives the lease. Otherwise it returns the milliseconds left of the last promise.
+   * @param termMs the app's term in the master's lease
    */
-  withdraw(master: string): number;
+  withdraw(master: string, termMs?: number): number;
 }
 
 export function createLeaseObserver(now: () => number): LeaseObserver {
@@ -111,9 +112,9 @@ export function createLeaseObserver(now: () => number): LeaseObserver {
       confirmations.set(master, { at: now(), epoch });
       return epoch;
     },
-    withdraw: (master) => {
+    withdraw: (master, termMs = DEFAULT_LEASE_TERM_MS) => {
       const last = confirmations.get(master);
-      const remainingMs = Math.max(0, (last?.at ?? startedAt) + LEASE_PROMISE_MS - now());
+      const remainingMs = Math.max(0, (last?.at ?? startedAt) + promiseMs(termMs) - now());
       if (remainingMs === 0 && last) confirmations.set(master, { ...last, epoch: undefined });
       return remainingMs;
     },

@@ -1,9 +1,10 @@
 import { z } from 'zod';
 import { LEASE_PREFIX } from '../app/keys.ts';
 import { readJson } from '../lib/json.ts';
+import { DEFAULT_LEASE_TERM_MS } from './timing.ts';
 
 /**
- * The value of `covey/lease/<node>`. It is the node's promise to stop these apps if it can no
+ * The value of `covey/lease/<node>`. It is the node's promise to freeze these apps if it can no
  * longer renew the lease. Only the node's peer writes it, and a slave that takes over, whose write
  * makes the peer's next renewal fail.
  */
@@ -14,15 +15,17 @@ const leaseSchema = z.looseObject({
    * Increases with each renewal, because Consul does not change the index of an unchanged value.
    */
   counter: z.number(),
-  /** The apps that the node promises to stop in time. A slave takes over only these. */
+  /** The apps that the node promises to freeze in time. A slave takes over only these. */
   apps: z.array(z.string()),
   /** The slave that may take over each app, and that the node asks for confirmations. */
   slaves: z.record(z.string(), z.string()).optional(),
+  /** How long a renewal rules out the failover of an app, in milliseconds, if longer than the default. */
+  terms: z.record(z.string(), z.number()).optional(),
   /** False if the peer was stopped deliberately, so that its apps keep running unguarded. */
   guarded: z.boolean(),
   /** The incarnation that wrote the lease before this one. */
   follows: z.string().optional(),
-  /** True if the host's watchdog stops the apps in time, even if the peer or Docker does not. */
+  /** True if the host's watchdog freezes the apps in time, even if the peer or Docker does not. */
   watched: z.boolean().optional(),
   /** The apps that the node has stopped for their slaves to take over, each with the node's fault. */
   released: z.record(z.string(), z.string()).optional(),
@@ -39,6 +42,9 @@ export const leaseKey = (node: string): string => `${LEASE_PREFIX}${node}`;
 /** Returns the app's slave, or undefined if the lease names none, as that of an older peer does. */
 export const slaveInLease = ({ slaves = {} }: Pick<Lease, 'slaves'>, app: string): string | undefined =>
   Object.hasOwn(slaves, app) ? slaves[app] : undefined;
+
+export const termInLease = ({ terms = {} }: Pick<Lease, 'terms'>, app: string): number =>
+  (Object.hasOwn(terms, app) ? terms[app] : undefined) ?? DEFAULT_LEASE_TERM_MS;
 
 /** Whether the lease lets this slave take over the app. */
 export const leaseCovers = (lease: Lease, app: string, slave: string): boolean =>

@@ -1,9 +1,11 @@
 // The peer's side of the host's watchdog (node/watchdog). The two share these files, in memory. All times
 // are milliseconds since boot.
 //
-//   deadlines        by the peer: one line `PROJECT FREEZE_AT KILL_AT` for each app
+//   deadlines        by the peer: one line `PROJECT FREEZE_AT KILL_AT` for each app, and `+PROJECT VALID_AT`
+//                    if `renewed` may postpone these times. The watchdog of 0.4.0 ignores such a line.
+//   renewed          by the renewal thread: `SINCE AT`, between which it has kept the lease valid
 //   alive            by the watchdog: when it last applied the deadlines
-//   frozen.ID        by the watchdog: it has frozen this container, and only it may thaw it
+//   frozen.ID        by the watchdog, or the peer in its place: the container is frozen for the lease
 //   killed.PROJECT   by the watchdog: when it will have killed the app's containers
 //   docker           by node/lifecycle: `stopped` or `crashed`, until Docker has started again
 //   starting         by the peer: it has just started, so the next peer can tell that it crashed early
@@ -26,6 +28,8 @@ export interface AppDeadline {
   app: string;
   freezeAt: number;
   killAt: number;
+  /** The renewal from which these times count, if those of the renewal thread may postpone them. */
+  validAt?: number;
 }
 
 /** None of the methods throws. */
@@ -36,15 +40,23 @@ export interface Watchdog {
   appliedAt(): number | undefined;
   /** Returns those of the apps that the watchdog has killed since the last call, and when. */
   takeKilled(apps: readonly string[]): { app: string; at: number }[];
+  /** Returns the last renewal of the renewal thread, and the keeper's renewal that it has continued. */
+  threadRenewal(): { since: number; at: number } | undefined;
 }
 
 export interface HostWatchdog extends Watchdog {
   hasFrozen(containerId: string): boolean;
+  frozenContainers(): string[];
+  /** Changes the result of `hasFrozen`. A watchdog that works again thaws the marked containers in time. */
+  markFrozen(containerId: string, isFrozen: boolean): void;
   /** Returns why Docker is not running, if systemd has reported that. */
   dockerState(): 'stopped' | 'crashed' | undefined;
   isStarting(): boolean;
   setStarting(isStarting: boolean): void;
 }
+
+/** Returns the file in which the renewal thread reports its renewals. */
+export const threadRenewalFile = (run: string): string => join(run, 'watchdog', 'renewed');
 
 /** @param run the node's directory for sockets */
 export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'error'>): HostWatchdog {
@@ -83,21 +95,19 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
       renameSync(join(directory, `${name}.new`), join(directory, name));
       return true;
     }) ?? false;
-  const killedFiles = () =>
-    (ifPresent(() => readdirSync(directory)) ?? []).filter((name) => /^killed\.[a-z0-9]+$/.test(name));
+  const filesLike = (pattern: RegExp) =>
+    (ifPresent(() => readdirSync(directory)) ?? []).filter((name) => pattern.test(name));
+  const killedFiles = () => filesLike(/^killed\.[a-z0-9]+$/);
 
   return {
     setDeadlines(deadlines) {
-      const format = (at: number) => Math.max(0, Math.floor(at));
-      const text = deadlines
-        .map(({ app, freezeAt, killAt }) => `${projectOf(app)} ${format(freezeAt)} ${format(killAt)}\n`)
-        .join('');
+      const text = deadlines.map(formatDeadline).join('');
       if (text === written) return;
       // `takeKilled` has ignored these reports, and a new app may have the name of a killed one.
       if (written === '') for (const name of killedFiles()) remove(name);
       isOutdated = !write('deadlines', text);
       written = isOutdated ? undefined : text;
-      // The old deadlines would stop apps whose lease is valid.
+      // The old deadlines would freeze apps whose lease is valid.
       if (isOutdated) remove('deadlines');
     },
     appliedAt() {
@@ -113,7 +123,13 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
         return apps.filter((app) => name === `killed.${projectOf(app)}`).map((app) => ({ app, at }));
       });
     },
+    threadRenewal() {
+      const [, since, at] = /^(\d+) (\d+)$/.exec(read('renewed') ?? '') ?? [];
+      return at === undefined ? undefined : { since: Number(since), at: Number(at) };
+    },
     hasFrozen: (id) => existsSync(join(directory, `frozen.${id}`)),
+    frozenContainers: () => filesLike(/^frozen\.[0-9a-f]{64}$/).map((name) => name.slice('frozen.'.length)),
+    markFrozen: (id, isFrozen) => void (isFrozen ? write(`frozen.${id}`, '') : remove(`frozen.${id}`)),
     dockerState() {
       const state = read('docker');
       return state === 'stopped' || state === 'crashed' ? state : undefined;
@@ -121,4 +137,10 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
     isStarting: () => read('starting') !== undefined,
     setStarting: (isStarting) => void (isStarting ? write('starting', '') : remove('starting')),
   };
+}
+
+function formatDeadline({ app, freezeAt, killAt, validAt }: AppDeadline): string {
+  const format = (at: number) => Math.max(0, Math.floor(at));
+  const line = `${projectOf(app)} ${format(freezeAt)} ${format(killAt)}\n`;
+  return validAt === undefined ? line : `${line}+${projectOf(app)} ${format(validAt)}\n`;
 }

@@ -6,6 +6,9 @@ import { fileURLToPath } from 'node:url';
 /** Defined by the bundler (rolldown.config.ts). It does not exist when the sources run. */
 declare const BUNDLED_COMMIT: string | undefined;
 
+/** Whether this code runs from `dist`, and not from its sources. */
+export const isBundled: boolean = typeof BUNDLED_COMMIT === 'string';
+
 const GIT_TIMEOUT_MS = 10_000;
 
 /**

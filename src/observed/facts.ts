@@ -37,6 +37,9 @@ export const DATABASES_CAPABILITY = 'databases';
 /** The peer confirms the leases of masters, its failovers respect that, and it accepts handovers. */
 export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
 
+/** The peer's failovers respect the terms that a lease states for its apps. */
+export const LEASE_TERMS_CAPABILITY = 'lease-terms';
+
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 
@@ -146,6 +149,9 @@ const standbyFact = z.object({ app: z.string(), cause: errorText, fix: errorText
 
 const writtenPaths = z.array(truncatedTo(MAX_PATH_CHARS));
 
+/** An app that the node's lease has frozen, or has killed and not started again. */
+const pausedFact = z.object({ app: z.string(), isKilled: z.boolean() });
+
 /** The paths that an app has written into its running release, on its master. */
 const writesFact = z.object({
   app: z.string(),
@@ -247,6 +253,7 @@ export const factSchemas = {
   volume: volumeFact,
   lacking: missingReleaseFact,
   standby: standbyFact,
+  paused: pausedFact,
   writes: writesFact,
   saved: savedFact,
   finding: findingFact,

@@ -23,6 +23,7 @@ function parseFacts({ entries }: NodeState) {
     volumes: all('volume'),
     lacking: all('lacking'),
     standby: all('standby'),
+    pausedApps: all('paused'),
     writes: all('writes'),
     saved: all('saved'),
     findings: all('finding'),

@@ -88,9 +88,10 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
       members: () => started.gossip?.members(),
       connect,
     }),
+    consul: consul.client,
     confirm: createConfirmationRequest({
       node,
-      // The request waits for the addresses, because a retry may come after the startup grace has ended.
+      // The request waits for the addresses, because the apps may be frozen until the slaves respond.
       nodes: () => storedNodesRead.promise.then(knownNodes),
       olderNodes: () =>
         started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(started.gossip)) : [],

@@ -6,13 +6,19 @@ import type { LeaseFile, StoredLease } from '../../src/lease/file.ts';
 import { createLeaseKeeper, type LeaseKeeper } from '../../src/lease/keeper.ts';
 import { createLeaseObserver, type LeaseObserver } from '../../src/lease/observer.ts';
 import {
+  type AcceptedRenewal,
+  renewDuringStall,
+  type StallRenewalDeps,
+} from '../../src/lease/stall-renewals.ts';
+import {
   CONSUL_DETECTION_LAG_MS,
   GOSSIP_DETECTION_LAG_MS,
   LEASE_OVERDUE_AFTER_MS,
   LEASE_STOP_TIMEOUT_MS,
 } from '../../src/lease/timing.ts';
-import { leaseCovers, leaseReleases } from '../../src/lease/value.ts';
+import { formatLease, leaseCovers, leaseReleases, parseLease, termInLease } from '../../src/lease/value.ts';
 import type { AppDeadline } from '../../src/lease/watchdog.ts';
+import type { Clock } from '../../src/lib/clock.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { seededRandom } from './gossip-simulation.ts';
 import { createVirtualConsul } from './virtual-consul.ts';
@@ -33,6 +39,11 @@ const silentLogger = { info: () => undefined, warn: () => undefined, error: () =
  * - `docker`: Docker on the master starts and stops nothing.
  * - `handover`: the master has a fault for which it hands the app over.
  * - `manual`: an operator keeps trying to fail over to the third node.
+ * - `pause`: the master's machine does nothing and responds to nothing, while its clock advances.
+ * - `stall`: the event loop of the master's peer is blocked, but not its renewal thread.
+ * - `slow`: each message to or from the master takes up to 2 s.
+ * - `watchdog`: the master's watchdog is dead.
+ * - `after`: the app's failover delay is set to `for`.
  */
 export interface SimulatedFault {
   kind:
@@ -46,7 +57,12 @@ export interface SimulatedFault {
     | 'new-slave'
     | 'manual'
     | 'docker'
-    | 'handover';
+    | 'handover'
+    | 'pause'
+    | 'stall'
+    | 'slow'
+    | 'watchdog'
+    | 'after';
   node: 'node1' | 'node2';
   at: number;
   for: number;
@@ -59,21 +75,39 @@ export interface TakeoverSimulationResult {
   twoWritersAt: number | undefined;
   /** The time at which the app first ran on another node. */
   takenOverAt: number | undefined;
-  /** How often the master stopped the app for lack of the lease. */
+  /** How often the app was stopped or killed on the master. */
   stops: number;
+  /** The last time at which the app was frozen on the master, or undefined if it never was. */
+  frozenUntil: number | undefined;
   /** The nodes that run the app at the end of the simulation. */
   running: string[];
+}
+
+interface SimulationOptions {
+  slow?: number;
+  lossy?: number;
+  hasWatchdog?: boolean;
+  /** The app's failover delay at the start. */
+  afterMs?: number;
+  /**
+   * Breaks one rule, to show that the simulation notices:
+   * - `thaw-on-renewal`: a late renewal thaws the app without a check of its lock and record.
+   * - `thaw-on-confirmation`: a confirmation thaws the app although the slave has begun a failover.
+   * - `ignore-term`: the slave waits only for the delay in the record.
+   */
+  bug?: 'thaw-on-renewal' | 'thaw-on-confirmation' | 'ignore-term';
 }
 
 /**
  * Simulates a master with its peer, two other nodes and Consul, using the real code for the lease and the
  * failover decision. Docker, the watchdog, gossip and the failover operation are modelled with realistic delays.
+ * After a pause of the machine, the watchdog's overdue round comes before the app's next write.
  */
 export async function simulateTakeover(
   seed: number,
   faults: readonly SimulatedFault[],
   durationMs: number,
-  { hasWatchdog = false, ...network }: { slow?: number; lossy?: number; hasWatchdog?: boolean } = {},
+  { hasWatchdog = false, afterMs = 10_000, bug, ...network }: SimulationOptions = {},
 ): Promise<TakeoverSimulationResult> {
   const random = seededRandom(seed);
   const between = (min: number, max: number) => min + random() * (max - min);
@@ -89,17 +123,19 @@ export async function simulateTakeover(
     );
   const isOnIsland = (node: string) =>
     node !== THIRD && (hasFault(MASTER, 'island') || hasFault(SLAVE, 'island'));
-  const isCut = (node: string) => () => hasFault(node, 'partition', 'machine', 'consul') || isOnIsland(node);
+  const isCut = (node: string) => () =>
+    hasFault(node, 'partition', 'machine', 'consul', 'pause') || isOnIsland(node);
   const isLinked = (one: string, other: string) =>
     isOnIsland(one) === isOnIsland(other) &&
-    ![one, other].some((node) => hasFault(node, 'partition', 'machine'));
-  const record = { master: MASTER, slave: SLAVE as string | null };
+    ![one, other].some((node) => hasFault(node, 'partition', 'machine', 'pause'));
+  const record = { master: MASTER, slave: SLAVE as string | null, afterMs };
   /** Set while an operation is starting the app and has not written the record yet. */
   let starting: string | undefined;
   const running = new Set<string>();
   let twoWritersAt: number | undefined;
   let takenOverAt: number | undefined;
   let stops = 0;
+  let frozenUntil: number | undefined;
 
   function markRunning(node: string): void {
     running.add(node);
@@ -113,24 +149,73 @@ export async function simulateTakeover(
   let keeper: LeaseKeeper | undefined;
   const never = new AbortController().signal;
 
-  // The master's watchdog. A frozen app is not in `running`.
-  let deadline: AppDeadline | undefined;
+  // The master's containers. A frozen or paused app is not in `running`.
+  let hasContainers = true;
   let isFrozen = false;
+
+  function updateMaster(): void {
+    if (hasContainers && !isFrozen && !hasFault(MASTER, 'pause')) markRunning(MASTER);
+    else running.delete(MASTER);
+  }
+
+  function setFrozen(isOverdue: boolean): void {
+    if (hasContainers && (isFrozen || isOverdue)) frozenUntil = time.now();
+    isFrozen = hasContainers && isOverdue;
+    updateMaster();
+  }
+
+  function stopOnMaster(): void {
+    hasContainers = false;
+    setFrozen(false);
+  }
+
+  /** Delays a result for as long as the master has one of these faults. */
+  async function after<T>(result: Promise<T>, ...kinds: SimulatedFault['kind'][]): Promise<T> {
+    await Promise.allSettled([result]);
+    while (hasFault(MASTER, ...kinds)) await time.sleep(between(1, 200), never);
+    return result;
+  }
+
+  /** Sends a request of the master. */
+  async function send<T>(request: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    if (!hasFault(MASTER, 'slow')) return request();
+    await time.sleep(between(0, 2_000), signal ?? never);
+    const response = await request();
+    await time.sleep(between(0, 2_000), signal ?? never);
+    signal?.throwIfAborted();
+    return response;
+  }
+
+  const clockWith = (...kinds: SimulatedFault['kind'][]): Clock => ({
+    now: time.now,
+    sleep: (ms, signal) => after(time.sleep(ms, signal), ...kinds),
+  });
+  const peerTime = clockWith('pause', 'stall');
+  const inPeer = <T>(request: () => Promise<T>, signal: AbortSignal | undefined) =>
+    after(send(request, signal), 'pause', 'stall');
+
+  // The master's watchdog, and its files.
+  let deadline: AppDeadline | undefined;
+  let threadRenewal: { since: number; at: number } | undefined;
   let killedAt: number | undefined;
-  let appliedAt = 0;
+  let appliedAt = Number.NEGATIVE_INFINITY;
+
+  function applyDeadline(): void {
+    if (!hasWatchdog || hasFault(MASTER, 'pause', 'watchdog')) return;
+    appliedAt = time.now();
+    const { freezeAt = Number.POSITIVE_INFINITY, killAt = freezeAt, validAt } = deadline ?? {};
+    const isRenewed = validAt !== undefined && threadRenewal !== undefined && threadRenewal.since <= validAt;
+    const extension = isRenewed ? Math.max(0, (threadRenewal?.at ?? 0) - validAt) : 0;
+    setFrozen(time.now() >= freezeAt + extension);
+    if (!isFrozen || time.now() < killAt + extension) return;
+    stops += 1;
+    stopOnMaster();
+    killedAt = time.now();
+  }
 
   function runWatchdog(): void {
     time.at(time.now() + between(250, 500), runWatchdog);
-    appliedAt = time.now();
-    if (deadline === undefined || time.now() < deadline.freezeAt) {
-      if (isFrozen) markRunning(MASTER);
-      isFrozen = false;
-      return;
-    }
-    if (running.delete(MASTER)) isFrozen = true;
-    if (!isFrozen || time.now() < deadline.killAt) return;
-    isFrozen = false;
-    killedAt = time.now();
+    applyDeadline();
   }
 
   function startPeer(): void {
@@ -144,56 +229,105 @@ export async function simulateTakeover(
       },
     };
     const kv = consul.from(() => isStopped() || isCut(MASTER)());
+    let thread = new AbortController();
     const instance: LeaseKeeper = createLeaseKeeper({
       node: MASTER,
-      kv,
+      kv: {
+        get: (key, options) => inPeer(() => kv.get(key, options), options?.signal),
+        transaction: (ops, signal) => inPeer(() => kv.transaction(ops, signal), signal),
+      },
       file,
       boot: `${boot}`,
-      time,
+      time: peerTime,
       logger: silentLogger,
-      ...(hasWatchdog && {
-        watchdog: {
-          setDeadlines: ([first]) => {
-            if (!isStopped()) deadline = first;
-          },
-          appliedAt: () => appliedAt,
-          takeKilled: (apps) => {
-            if (isStopped() || killedAt === undefined) return [];
-            const at = killedAt;
-            killedAt = undefined;
-            return apps.map((app) => ({ app, at }));
-          },
+      watchdog: {
+        setDeadlines: ([first]) => {
+          if (!isStopped()) deadline = first;
         },
-      }),
+        appliedAt: () => (time.now() - appliedAt <= 2_000 ? appliedAt : undefined),
+        takeKilled: (apps) => {
+          if (isStopped() || killedAt === undefined) return [];
+          const at = killedAt;
+          killedAt = undefined;
+          return apps.map((app) => ({ app, at }));
+        },
+        threadRenewal: () => threadRenewal,
+      },
+      onRenewed: (renewal) => {
+        thread.abort();
+        thread = new AbortController();
+        void runThread(renewal, thread.signal);
+      },
       confirm: async (slave, signal) => {
         if (isStopped()) throw new CoveyError('cancelled', 'the peer has stopped');
-        return call(MASTER, slave, signal, () => observerOf(slave).confirm(MASTER));
+        const confirm = () => call(MASTER, slave, signal, () => observerOf(slave).confirm(MASTER));
+        const epoch = await inPeer(confirm, signal);
+        return bug === 'thaw-on-confirmation' ? '' : epoch;
+      },
+      freeze: async (apps) => {
+        if (apps.length > 0 && hasContainers && !isFrozen) await peerTime.sleep(between(10, 300), never);
+        if (!isStopped() && !hasFault(MASTER, 'docker')) setFrozen(apps.length > 0);
+        return true;
       },
       stop: async (apps, { graceSeconds }) => {
         if (hasFault(MASTER, 'docker')) {
-          await time.sleep(LEASE_STOP_TIMEOUT_MS, never);
+          await peerTime.sleep(LEASE_STOP_TIMEOUT_MS, never);
           return { ran: [], failed: [...apps] };
         }
-        if (isStopped() || !(running.has(MASTER) || isFrozen)) return { ran: [], failed: [] };
-        stops += 1;
-        await time.sleep(between(50, graceSeconds * 1000 + 300), never);
+        if (isStopped() || !hasContainers) return { ran: [], failed: [] };
+        await peerTime.sleep(between(50, graceSeconds * 1000 + 300), never);
+        if (!isStopped() && hasContainers) stops += 1;
         if (!isStopped()) stopOnMaster();
         return { ran: [APP], failed: [] };
       },
     });
     keeper = instance;
+
+    function runThread(first: AcceptedRenewal, signal: AbortSignal): Promise<void> {
+      const inThread = <T>(request: () => Promise<T>) =>
+        after(send(request, undefined), 'pause').catch(() => undefined);
+      const deps: StallRenewalDeps = {
+        read: async (key) => {
+          const entry = await inThread(() => kv.get(key));
+          const lease = entry && parseLease(entry.value);
+          return lease && { key, lease, index: entry.modifyIndex };
+        },
+        write: async ({ key, lease, index }) => {
+          const value = formatLease(lease);
+          return (await inThread(() => kv.transaction([{ op: 'cas', key, value, index }])))?.ok === true;
+        },
+        report: (since, at) => {
+          if (!isStopped()) threadRenewal = { since, at };
+        },
+        time: clockWith('pause'),
+      };
+      return renewDuringStall(deps, first, signal);
+    }
+
+    /** Follows the steps of handlers/failover/locate-app.ts. */
+    async function locate(_app: string, signal: AbortSignal) {
+      const read = <T>(value: () => T) => inPeer(() => kv.get('any', { signal }).then(value), signal);
+      if (bug === 'thaw-on-renewal') return 'here';
+      const isLocked = await read(consul.isLocked);
+      const hasStarted = await read(() => Boolean(starting));
+      if (await read(() => record.master !== MASTER)) return 'moved';
+      return isLocked || hasStarted ? 'undecided' : 'here';
+    }
+
     const recordsLoadedAt = time.now() + between(200, 1_500);
     // The peer sees a new record only while it reaches Consul.
     const follow = () => {
       if (keeper !== instance) return;
       time.at(time.now() + 300, follow);
-      if (isCut(MASTER)()) return;
-      const { master, slave } = record;
-      instance.trackApps(
-        () => (master === MASTER && slave ? [APP] : []),
-        startApp,
-        () => slave ?? undefined,
-      );
+      if (isCut(MASTER)() || hasFault(MASTER, 'stall')) return;
+      const { master, slave, afterMs } = record;
+      instance.trackApps({
+        apps: () => (master === MASTER && slave ? [APP] : []),
+        failoverOf: () => (slave ? { slave, afterMs } : undefined),
+        supportsTerms: () => true,
+        locate,
+        start: startApp,
+      });
     };
     time.at(recordsLoadedAt, follow);
     void instance.run();
@@ -203,7 +337,7 @@ export async function simulateTakeover(
     async function handOver(): Promise<void> {
       const { handovers } = instance;
       const isPending = () => hasFault(MASTER, 'handover') && record.master === MASTER && !isStopped();
-      const pause = () => time.sleep(500, never);
+      const pause = () => peerTime.sleep(500, never);
       for (await time.sleep(recordsLoadedAt - time.now(), never); !isStopped(); await pause()) {
         if (!isPending() && handovers.apps().length === 0) continue;
         const stop = async () => (await handovers.stop(APP, 'docker')) || handovers.stop(APP, 'watchdog');
@@ -218,14 +352,17 @@ export async function simulateTakeover(
 
     async function startApp(_app: string, signal: AbortSignal): Promise<boolean> {
       if (hasFault(MASTER, 'docker')) return false;
-      if (running.has(MASTER) || isFrozen) return true;
+      if (hasContainers) return true;
       if (isCut(MASTER)() || consul.isLocked() || instance.forbids(APP)) return false;
       if (starting !== undefined) return false;
       if (record.master !== MASTER) return true;
-      await time.sleep(between(300, 2_000), signal);
+      await peerTime.sleep(between(300, 2_000), signal);
       // Docker may start the app even though compose was killed.
       if (signal.aborted && random() < 0.5) return false;
-      if (keeper === instance && !hasFault(MASTER, 'machine')) markRunning(MASTER);
+      // The volume driver refuses the mount.
+      if (keeper !== instance || hasFault(MASTER, 'machine') || instance.forbids(APP)) return false;
+      hasContainers = true;
+      updateMaster();
       return true;
     }
     // Starts the app as the node's reconcile loop does after a boot.
@@ -234,11 +371,6 @@ export async function simulateTakeover(
       if (!(await startApp(APP, never))) time.at(time.now() + 5_000, () => void startAfterBoot());
     };
     time.at(recordsLoadedAt + 100, () => void startAfterBoot());
-  }
-
-  function stopOnMaster(): void {
-    running.delete(MASTER);
-    isFrozen = false;
   }
 
   function stopPeer(): void {
@@ -276,7 +408,7 @@ export async function simulateTakeover(
     const observer = observerOf(node);
     // A node that is cut off itself sees the other nodes as failed.
     if (!isCut(MASTER)() && !isCut(node)()) last.alive = time.now();
-    if (isLinked(node, MASTER) && !hasFault(MASTER, 'peer', 'stop')) last.reached = time.now();
+    if (isLinked(node, MASTER) && !hasFault(MASTER, 'peer', 'stop', 'stall')) last.reached = time.now();
     const isAlive = time.now() - last.alive < consulLag;
     const isReached = time.now() - last.reached < gossipLag;
     if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_DETECTION_LAG_MS);
@@ -294,7 +426,7 @@ export async function simulateTakeover(
     const observed = observer.leaseOf(MASTER);
     const situation: FailoverSituation = {
       master: MASTER,
-      after: 10_000,
+      after: record.afterMs,
       maxAge: 1,
       isConsulReachable: true,
       unfinishedOn: undefined,
@@ -306,6 +438,7 @@ export async function simulateTakeover(
         guarded: observed.lease.guarded,
         watched: observed.lease.watched === true,
         released: leaseReleases(observed.lease, APP),
+        termMs: bug === 'ignore-term' ? 0 : termInLease(observed.lease, APP),
       },
       volumes: [{ volume: 'v', age: 0 }],
     };
@@ -313,7 +446,8 @@ export async function simulateTakeover(
     const notBefore = time.now() + failoverDelayMs(situation) - observed.silentFor;
     const fence = { app: APP, holder: MASTER, ...observed.lease, notBefore };
     const kv = consul.from(isCut(node)) as Parameters<typeof revokeLease>[0]['kv'];
-    const withdraw = async () => observer.withdraw(MASTER);
+    const withdraw = async (termMs: number) =>
+      observer.withdraw(MASTER, bug === 'ignore-term' ? undefined : termMs);
     void takeOver(node, async (lock) => {
       await revokeLease(
         { kv, node, memory: { lease: observer.leaseOf }, time, withdraw },
@@ -331,9 +465,11 @@ export async function simulateTakeover(
     if (!failed.has(MASTER) || record.master !== MASTER || starting !== undefined) return;
     void takeOver(THIRD, async ({ signal }) => {
       const expiry = {
+        kv: consul.from(isCut(THIRD)),
         observe: () => observerOf(THIRD).leaseOf(MASTER),
         // Without the slave, the plan warns and the operator cancels.
-        withdraw: (slave: string) => call(THIRD, slave, signal, () => observerOf(slave).withdraw(MASTER)),
+        withdraw: (slave: string, termMs: number) =>
+          call(THIRD, slave, signal, () => observerOf(slave).withdraw(MASTER, termMs)),
         time,
       };
       await waitUntilLeaseExpires(expiry, { app: APP, master: MASTER }, signal);
@@ -379,6 +515,7 @@ export async function simulateTakeover(
   for (const node of OTHERS) time.at(500, () => watchMaster(node));
   for (const { kind, node, at, for: durationMs } of faults) {
     if (kind === 'new-slave') time.at(at, changeSlave);
+    if (kind === 'after') time.at(at, () => Object.assign(record, { afterMs: durationMs }));
     if (kind === 'manual') time.at(at, () => failOverManually(at + durationMs));
     if (kind === 'peer' && node !== MASTER)
       time.at(at, () => observers.set(node, createLeaseObserver(time.now)));
@@ -393,8 +530,14 @@ export async function simulateTakeover(
         stopPeer();
         stopOnMaster();
         boot += 1;
+        threadRenewal = undefined;
       });
       time.at(recoveredAt, () => keeper ?? startPeer());
+    }
+    if (kind === 'pause') {
+      time.at(at, updateMaster);
+      time.at(recoveredAt, applyDeadline);
+      time.at(recoveredAt, updateMaster);
     }
     if (kind === 'peer') {
       time.at(at, stopPeer);
@@ -411,5 +554,5 @@ export async function simulateTakeover(
     }
   }
   await time.runTo(durationMs);
-  return { twoWritersAt, takenOverAt, stops, running: [...running] };
+  return { twoWritersAt, takenOverAt, stops, frozenUntil, running: [...running] };
 }

@@ -160,8 +160,9 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     },
     maintenanceOf: (operation) => createMaintenanceSwitch(deps.kv, lock, app, operation),
     acquireLease: (lease, signal) => {
-      const withdraw = async () =>
-        (await deps.peer(deps.node).WithdrawConfirmation({ master: lease.holder }, { signal })).remainingMs;
+      const withdraw = async (termMs: number) =>
+        (await deps.peer(deps.node).WithdrawConfirmation({ master: lease.holder, termMs }, { signal }))
+          .remainingMs;
       return revokeLease({ ...deps, withdraw }, lock, { ...lease, app }, signal);
     },
     unlock,

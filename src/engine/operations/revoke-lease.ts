@@ -6,9 +6,8 @@ import {
   BROKEN_MASTER_DELAY_MS,
   FAILOVER_HEAD_START_MS,
   LEASE_UNGUARDED_AFTER_MS,
-  TIMER_SLACK_MS,
 } from '../../lease/timing.ts';
-import { formatLease, leaseKey, leaseReleases, parseLease } from '../../lease/value.ts';
+import { formatLease, leaseKey, leaseReleases, parseLease, termInLease } from '../../lease/value.ts';
 import { type Clock, whileAwakeClock } from '../../lib/clock.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
@@ -28,7 +27,7 @@ export async function revokeLease(
   deps: Pick<EngineContext, 'kv' | 'node'> & {
     memory: Pick<Memory, 'lease'>;
     /** See `LeaseObserver.withdraw`. */
-    withdraw(): Promise<number>;
+    withdraw(termMs: number): Promise<number>;
     time?: Clock;
   },
   lock: Pick<Lock, 'guard' | 'key'>,
@@ -42,8 +41,8 @@ export async function revokeLease(
   }
   const { lease: observed, seenAfter = 0, silentFor = 0 } = memory.lease(holder) ?? {};
   const isReleased = observed !== undefined && leaseReleases(observed, app);
-  const isKilled = observed?.watched && silentFor >= BROKEN_MASTER_DELAY_MS - FAILOVER_HEAD_START_MS;
-  if (seenAfter > LEASE_UNGUARDED_AFTER_MS && !isReleased && !isKilled)
+  const isFrozen = observed?.watched && silentFor >= BROKEN_MASTER_DELAY_MS - FAILOVER_HEAD_START_MS;
+  if (seenAfter > LEASE_UNGUARDED_AFTER_MS && !isReleased && !isFrozen)
     throw new CoveyError(
       'refused',
       `${holder} has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.`,
@@ -51,9 +50,9 @@ export async function revokeLease(
         hint: `Check the peer on ${holder}. If the machine is permanently lost, fail over with \`covey failover now ${app}\`.`,
       },
     );
-  // A master that is slow before its handover may have asked for a confirmation.
-  if (isReleased) await time.sleep((await deps.withdraw()) + TIMER_SLACK_MS, signal);
-  if ((await deps.withdraw()) > 0) throw leaseRenewedError(holder);
+  // No confirmation lets a master run an app that it has released.
+  if (!isReleased && (await deps.withdraw(termInLease(observed ?? {}, app))) > 0)
+    throw leaseRenewedError(holder);
   const revoke = (found: KvEntry | undefined) => {
     const lease = found && parseLease(found.value);
     if (isReleased && lease && leaseReleases(lease, app)) return undefined;

@@ -4,7 +4,7 @@ import { waitUntilLeaseExpires } from '../../lease/expiry.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 
-type LostMasterDeps = Pick<ClusterContext, 'peer' | 'logger' | 'memory'>;
+type LostMasterDeps = Pick<ClusterContext, 'peer' | 'logger' | 'memory' | 'kv'>;
 
 /** A failover from a master that is really lost is delayed by at most this long. */
 const PROBE_TIMEOUT_MS = 2_000;
@@ -19,7 +19,7 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
  * an app with automatic failover, it also waits until the master's lease has expired.
  *
  * Call the check before the operation, whose recovery abandons unfinished steps on the master, and
- * again under the lock, because the master may have changed. Each master is queried only once, and
+ * again under the lock, because the master may have changed or renewed its lease. Each master's peer is queried only once, and
  * one that is in `live` is not queried.
  * @throws CoveyError `refused`, from the check, if the app still runs on its master
  */
@@ -50,12 +50,14 @@ export function createLostMasterCheck(
   }
 
   return async ({ name, record: { master } }, live) => {
-    if (live.includes(master) || queried.has(master)) return;
+    if (live.includes(master)) return;
+    const containers = queried.has(master) ? [] : await activeContainers(name, master);
     queried.add(master);
-    const containers = await activeContainers(name, master);
     const expiry = {
+      kv: deps.kv,
       observe: () => deps.memory.lease(master),
-      withdraw: (slave: string) => withdrawConfirmation(deps, { master, slave }, signal),
+      withdraw: (slave: string, termMs: number) =>
+        withdrawConfirmation(deps, { master, slave, termMs }, signal),
       time: systemClock,
     };
     if (containers.length === 0) return await waitUntilLeaseExpires(expiry, { app: name, master }, signal);
@@ -72,12 +74,13 @@ export function createLostMasterCheck(
 /** Returns the milliseconds left of the slave's promise, or 0 if the slave does not respond. */
 async function withdrawConfirmation(
   { peer, logger }: LostMasterDeps,
-  { master, slave }: { master: string; slave: string },
+  { master, slave, termMs }: { master: string; slave: string; termMs: number },
   signal: AbortSignal,
 ): Promise<number> {
   try {
-    return (await peer(slave).WithdrawConfirmation({ master }, { signal, deadline: PROBE_TIMEOUT_MS }))
-      .remainingMs;
+    return (
+      await peer(slave).WithdrawConfirmation({ master, termMs }, { signal, deadline: PROBE_TIMEOUT_MS })
+    ).remainingMs;
   } catch (thrown) {
     signal.throwIfAborted();
     // An older peer makes no promises. If the slave is down too, the plan has a warning.

@@ -2,11 +2,12 @@ import { FAILOVER_TEST_PREFIX } from '../../app/keys.ts';
 import { leasedAppsOf } from '../../cluster/node-lease.ts';
 import { cachedPeers, nodesWithout } from '../../cluster/node-support.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
+import { DEFAULT_LEASE_TERM_MS } from '../../lease/timing.ts';
 import { defineChecks, okFinding, warningFinding } from '../../lib/check.ts';
 import { sinceBootClock } from '../../lib/clock.ts';
 import { poll } from '../../lib/retry.ts';
 import { createWatched } from '../../lib/watched.ts';
-import { LEASE_CONFIRMATION_CAPABILITY } from '../../observed/facts.ts';
+import { LEASE_CONFIRMATION_CAPABILITY, LEASE_TERMS_CAPABILITY } from '../../observed/facts.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
 import { createStoreProbe } from '../../volumes/store-probe.ts';
@@ -18,6 +19,8 @@ import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
 import { handoverProblemSource, isStoreFull } from './handover-readiness.ts';
+import { pausedAppProblems, reportInterruptions } from './interruptions.ts';
+import { createAppLocator } from './locate-app.ts';
 import { type NodeFault, watchNodeFault } from './node-fault.ts';
 import { failoverProblemSource } from './readiness.ts';
 import { createClusterWatch } from './replicas/cluster-watch.ts';
@@ -25,7 +28,6 @@ import { replicaRebuildJobs } from './replicas/rebuild-jobs.ts';
 import { failoverSuspensionJobs } from './replicas/suspension-jobs.ts';
 import { FAILOVER_ACCESS_RULES } from './rules.ts';
 import { failoverHandler, setFailoverHandler } from './settings-handlers.ts';
-import { withStopHistory } from './stop-history.ts';
 import { scheduleFailoverTestHandler, testFailover, testFailoverHandler } from './test-handlers.ts';
 import { testReplicaHandler } from './test-replica.ts';
 import { failoverTestJobs, failoverTestProblems } from './test-schedule.ts';
@@ -46,7 +48,7 @@ export interface FailoverFeature extends Feature {
  * runs failover tests, and rebuilds lost replicas.
  */
 export function failoverFeature(
-  { config, peers, proxies, watched, guards: { lease }, engine, docker, store, gossip }: Core,
+  { config, peers, proxies, watched, guards: { lease, fences }, engine, docker, store, gossip }: Core,
   { vault }: SecretsFeature,
   reconciler: { startWithLease: RestartApp },
   { runCopy }: ContainersFeature,
@@ -84,6 +86,13 @@ export function failoverFeature(
     },
     time: sinceBootClock,
   };
+  /** A node that has not reported yet may run an older version. */
+  const supportsTerms = () => {
+    const nodes = cachedPeers(gossip);
+    return (
+      nodes.length > 0 && nodes.every(({ peer }) => peer?.capabilities?.includes(LEASE_TERMS_CAPABILITY))
+    );
+  };
   const tests = createWatched<FailoverTestStates>(new Map());
   const setVolumesOf = (app: string) => failoverSetVolumesIn(watched.view.get(), app);
   const test = (app: string, signal: AbortSignal) =>
@@ -117,8 +126,8 @@ export function failoverFeature(
       Peer: {
         TestReplica: testReplicaHandler({ ...engine, docker, store, vault, runCopy, setVolumesOf }),
         ConfirmLease: async ({ master }) => ({ epoch: lease.signs.confirm(master) }),
-        WithdrawConfirmation: async ({ master }) => ({
-          remainingMs: Math.ceil(lease.signs.withdraw(master)),
+        WithdrawConfirmation: async ({ master, termMs }) => ({
+          remainingMs: Math.ceil(lease.signs.withdraw(master, Math.max(termMs, DEFAULT_LEASE_TERM_MS))),
         }),
       },
     },
@@ -154,14 +163,21 @@ export function failoverFeature(
       },
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);
-        lease.follow(watched.view.get, withStopHistory(engine, reconciler.startWithLease));
+        lease.follow(watched.view.get, {
+          supportsTerms,
+          locate: createAppLocator(engine, fences),
+          start: reconciler.startWithLease,
+        });
         await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);
       },
+      'lease interruptions': (signal) =>
+        reportInterruptions({ ...engine, gossip, interruptions: lease.interruptions }, signal),
       'presence of nodes': (signal) =>
         poll(() => presence.observe(performance.now()), { intervalMs: OBSERVE_INTERVAL_MS }, signal),
     },
     periodicChecks: [...watchdogChecks, rebuilds.check],
     problems: (cluster) => [
+      ...pausedAppProblems(cluster),
       ...failoverProblemSource(cluster),
       ...handoverProblemSource(cluster),
       ...failoverTestProblems(tests.get(), cluster.apps, cluster.now).map((problem) => [problem]),

@@ -23,7 +23,7 @@ import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
-import { leaseCovers, leaseReleases } from '../../lease/value.ts';
+import { leaseCovers, leaseReleases, termInLease } from '../../lease/value.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { ProblemSource } from '../feature.ts';
@@ -62,6 +62,7 @@ export function failoverSituationOf(
       guarded: lease.lease.guarded,
       watched: lease.lease.watched === true,
       released: leaseReleases(lease.lease, name),
+      termMs: termInLease(lease.lease, name),
       silentFor: lease.silentFor,
       hasChanged: lease.hasChanged,
       isNew: lease.isNew,

@@ -1,5 +1,4 @@
 import { WITHDRAWN_PREFIX } from '../../app/keys.ts';
-import { WATCHDOG_KILL_AFTER_MS } from '../../lease/timing.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -18,6 +17,9 @@ import type { WithdrawalSource } from './withdrawal.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
 const TRACK_INTERVAL_MS = 500;
+
+/** A peer whose lease is this old is not just restarting, and its apps are about to fail over. */
+const PEER_LOST_AFTER_MS = 17_000;
 
 /** A way to direct clients to the nodes: DNS records or the floating IP. */
 interface IngressMethod {
@@ -55,7 +57,7 @@ export function createIngress({ config, consul: { kv }, gossip, proxies, watched
       if (member.state === 'left' || facts?.peer?.witness) return [];
       const isReached = !gossip.contacts().get(member.name)?.failures;
       const { lease, silentFor = 0 } = cluster.memory.lease(member.name) ?? {};
-      const hasLostApps = lease?.watched && lease.guarded && silentFor > WATCHDOG_KILL_AFTER_MS;
+      const hasLostApps = lease?.watched && lease.guarded && silentFor > PEER_LOST_AFTER_MS;
       // Without its peer or Docker, a node cannot route to the new masters of its apps.
       const isBroken = facts?.fault?.part === 'docker' || (!isReached && hasLostApps === true);
       return { member, fact: facts?.ingress, isReached, isBroken };

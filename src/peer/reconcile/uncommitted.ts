@@ -6,7 +6,7 @@ import { readJournal } from '../../engine/journal.ts';
 import type { Action } from '../../engine/plan.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import type { StopApps } from '../../lease/stopping.ts';
-import { LEASE_RENEW_TIMEOUT_MS, LEASE_STOP_AFTER_MS } from '../../lease/timing.ts';
+import { LEASE_RENEW_TIMEOUT_MS } from '../../lease/timing.ts';
 import { type Clock, sinceBootClock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError, ignoreCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -21,7 +21,7 @@ const CHECK_INTERVAL_MS = 1_000;
  * the steps on this node, so it usually starts the previous release elsewhere after this time. It
  * is also long enough for Consul to elect a new leader.
  */
-const STOP_WHEN_UNREACHABLE_MS = LEASE_STOP_AFTER_MS;
+const STOP_WHEN_UNREACHABLE_MS = 5_000;
 
 /**
  * How long it keeps running without Consul's leader if the coordinator is reachable or local. The

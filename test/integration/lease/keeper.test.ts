@@ -1,16 +1,21 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { revokeLease } from '../../../src/engine/operations/revoke-lease.ts';
+import { createAppLocator } from '../../../src/handlers/failover/locate-app.ts';
 import { openLeaseFile } from '../../../src/lease/file.ts';
-import { createLeaseKeeper, type LeaseKeeper } from '../../../src/lease/keeper.ts';
+import { createLeaseKeeper, type LeaseKeeper, type LeaseKeeperDeps } from '../../../src/lease/keeper.ts';
+import { createRenewalThread } from '../../../src/lease/renewal-thread.ts';
 import { type Lease, parseLease } from '../../../src/lease/value.ts';
+import { openWatchdog } from '../../../src/lease/watchdog.ts';
 import { bootId, sinceBootClock } from '../../../src/lib/clock.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
+
+import { recordOnFirstNode } from '../../support/records.ts';
 
 const KEY = 'covey/lease/node1';
 const logger = createLogger({ level: 'silent' });
@@ -24,6 +29,7 @@ let keepers: LeaseKeeper[];
 beforeEach(async () => {
   consul = await startConsul();
   kv = createKv(consul.client);
+  await kv.put('app/a', JSON.stringify({ ...recordOnFirstNode('a'), master: 'node1' }));
   directory = await mkdtemp(join(tmpdir(), 'covey-lease-'));
   running = new Set(['a']);
   keepers = [];
@@ -34,7 +40,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-async function startKeeper(): Promise<LeaseKeeper> {
+async function startKeeper(more: Partial<LeaseKeeperDeps> = {}): Promise<LeaseKeeper> {
   const keeper = createLeaseKeeper({
     node: 'node1',
     kv,
@@ -42,15 +48,20 @@ async function startKeeper(): Promise<LeaseKeeper> {
     boot: await bootId(),
     logger,
     file: await openLeaseFile(directory, logger),
-    stop: async (apps) => ({ ran: apps.filter((app) => running.delete(app)), failed: [] }),
-  });
-  keeper.trackApps(
-    () => ['a'],
-    async (app) => {
-      running.add(app);
+    freeze: async (apps) => {
+      running = new Set(apps.length === 0 ? ['a'] : []);
       return true;
     },
-  );
+    stop: () => expect.fail('no app may be killed'),
+    ...more,
+  });
+  keeper.trackApps({
+    apps: () => ['a'],
+    failoverOf: () => ({ slave: 'node2', afterMs: 10_000 }),
+    supportsTerms: () => true,
+    locate: createAppLocator({ node: 'node1', kv }, { hasPassed: () => false }),
+    start: () => expect.fail('no app needs a restart'),
+  });
   void keeper.run();
   keepers.push(keeper);
   return keeper;
@@ -69,20 +80,20 @@ const waitForRenewal = async (counter: number) =>
     return found?.counter === counter;
   }, 20_000);
 
-it('the lease is renewed, and the apps stop while Consul is down and restart when it is back', async () => {
+it('the lease is renewed, and the apps pause while Consul is down', async () => {
   await startKeeper();
   await waitForRenewal(1);
   await waitForRenewal(3);
   const lostAt = Date.now();
   await consul.kill();
   await until(() => running.size === 0, 20_000);
-  expect(Date.now() - lostAt).toBeGreaterThan(2_000);
-  expect(Date.now() - lostAt).toBeLessThan(8_000);
+  expect(Date.now() - lostAt).toBeGreaterThan(5_000);
+  expect(Date.now() - lostAt).toBeLessThan(10_000);
   await consul.start();
   await until(() => running.has('a'), 30_000);
 });
 
-it('a lease that a slave has taken cannot be renewed, and the apps stop immediately', async () => {
+it('a lease that a slave has taken cannot be renewed, and the app pauses until the failover has failed', async () => {
   await startKeeper();
   await waitForRenewal(2);
   const { incarnation, counter } = await lease();
@@ -105,6 +116,20 @@ it('a lease that a slave has taken cannot be renewed, and the apps stop immediat
   );
   await lock.release();
   await until(() => running.has('a'), 20_000);
+});
+
+it('a thread renews the lease while the event loop is blocked for longer than the term', async () => {
+  const thread = createRenewalThread(consul.client, directory, logger);
+  onTestFinished(thread.close);
+  const watchdog = { ...openWatchdog(directory, sinceBootClock, logger), appliedAt: sinceBootClock.now };
+  const keeper = await startKeeper({ watchdog, onRenewed: thread.follow });
+  await waitForRenewal(3);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10_000);
+  expect(keeper.forbids('a')).toBe(false);
+  const { counter } = await lease();
+  expect(counter).toBeGreaterThan(5);
+  await waitForRenewal(counter + 2);
+  expect(keeper.interruptionOf('a')).toBeUndefined();
 });
 
 it('a restarted peer continues the lease without stopping any app', async () => {

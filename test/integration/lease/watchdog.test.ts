@@ -14,7 +14,8 @@ import {
 } from '../../../src/docker/cgroup-freezer.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { openContainerFreezer } from '../../../src/docker/freezer.ts';
-import { type HostWatchdog, openWatchdog } from '../../../src/lease/watchdog.ts';
+import { createPeerFreezer } from '../../../src/lease/peer-freezer.ts';
+import { type HostWatchdog, openWatchdog, threadRenewalFile } from '../../../src/lease/watchdog.ts';
 import { sinceBootClock } from '../../../src/lib/clock.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { readIfExists } from '../../../src/lib/files.ts';
@@ -22,6 +23,8 @@ import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import { logger } from '../peer/support.ts';
 
 const CGROUPS = '/sys/fs/cgroup';
+const PRESSURE = '/proc/pressure/memory';
+const SCRIPT = path.join(import.meta.dirname, '../../../node/watchdog');
 const APP = `watched-${process.pid}`;
 const PROJECT = `watched${process.pid}`;
 const engine = createDockerEngine();
@@ -41,8 +44,7 @@ async function isFrozen(): Promise<boolean> {
 }
 
 function startWatchdog(env: Record<string, string> = {}, run = directory): void {
-  const script = path.join(import.meta.dirname, '../../../node/watchdog');
-  child = spawn(script, [run, directory], { env: { ...process.env, ...env }, stdio: 'ignore' });
+  child = spawn(SCRIPT, [run, directory], { env: { ...process.env, ...env }, stdio: 'ignore' });
 }
 
 /** Waits for a round that has begun after the call. */
@@ -92,6 +94,58 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
     watchdog.setDeadlines(valid);
     await until(async () => expect([await isFrozen(), watchdog.hasFrozen(id)]).toEqual([false, false]));
     expect(watchdog.takeKilled([APP])).toEqual([]);
+  });
+
+  it('postpones the freeze by the renewals of the thread, if they continue those of the keeper', async () => {
+    const validAt = Math.floor(now()) - 20_000;
+    const renewFrom = (since: number) =>
+      writeFile(threadRenewalFile(directory), `${since} ${Math.floor(now()) + 60_000}`);
+    watchdog.setDeadlines([{ app: APP, freezeAt: validAt + 8_000, killAt: now() + 60_000, validAt }]);
+    await renewFrom(validAt + 1);
+    startWatchdog();
+    await until(async () => expect(await isFrozen()).toBe(true));
+    await renewFrom(validAt);
+    await until(async () => expect(await isFrozen()).toBe(false));
+  });
+
+  it('kills a frozen app only if the node is out of memory', async () => {
+    const [meminfo, pressure] = [path.join(directory, 'meminfo'), path.join(directory, 'pressure')];
+    // The app's one small process has more than a tenth of this memory.
+    const setAvailable = (kilobytes: number) =>
+      writeFile(meminfo, `MemTotal: 100 kB\nMemAvailable: ${kilobytes} kB\n`);
+    await setAvailable(50);
+    await writeFile(pressure, 'full avg10=60.00 avg60=20.00 avg300=5.00 total=1\n');
+    const mounts = `mount --bind "$1" /proc/meminfo && { [ ! -e ${PRESSURE} ] || mount --bind "$2" ${PRESSURE}; }`;
+    const command = [
+      'sh',
+      '-c',
+      `${mounts} && exec "$3" "$4" "$4"`,
+      'sh',
+      meminfo,
+      pressure,
+      SCRIPT,
+      directory,
+    ];
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: now() + 600_000 }]);
+    child = spawn('unshare', ['--mount', ...command], { stdio: 'ignore' });
+    await until(async () => expect(await isFrozen()).toBe(true));
+    const frozenAt = now();
+    await until(() => expect(watchdog.appliedAt()).toBeGreaterThan(frozenAt + 5_500));
+    expect(await isFrozen()).toBe(true);
+    await setAvailable(1);
+    await until(() => expect(watchdog.takeKilled([APP])).toMatchObject([{ app: APP }]));
+    await until(async () => expect(await engine.container(APP)).toMatchObject({ state: 'exited' }));
+  });
+
+  it('takes over from a peer that has frozen an app in its absence', async () => {
+    const freeze = createPeerFreezer({ engine, watchdog, cgroups: CGROUPS, logger });
+    const freezeApp = () =>
+      until(async () => expect([await freeze([APP]), await isFrozen()]).toEqual([true, true]));
+    await freezeApp();
+    expect([await freeze([]), await isFrozen(), watchdog.hasFrozen(id)]).toEqual([true, false, false]);
+    await freezeApp();
+    startWatchdog();
+    await until(async () => expect([await isFrozen(), watchdog.hasFrozen(id)]).toEqual([false, false]));
   });
 
   it('kills the apps of the stored lease after a boot, so that Docker does not restart them', async () => {

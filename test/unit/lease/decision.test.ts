@@ -1,15 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import { MIN_FAILOVER_DELAY_MS } from '../../../src/app/definition/takeover.ts';
-import { decideFailover, type FailoverSituation, failoverObstacle } from '../../../src/lease/decision.ts';
 import {
-  LEASE_KILL_AFTER_MS,
-  LEASE_PROMISE_MS,
+  decideFailover,
+  type FailoverSituation,
+  failoverDelayMs,
+  failoverObstacle,
+} from '../../../src/lease/decision.ts';
+import {
+  DEFAULT_LEASE_TERM_MS,
+  freezeDelayMs,
   LEASE_RENEW_INTERVAL_MS,
   LEASE_RENEW_TIMEOUT_MS,
-  LEASE_STOP_AFTER_MS,
   LEASE_UNGUARDED_AFTER_MS,
-  stopGraceSeconds,
-  WATCHDOG_FREEZE_AFTER_MS,
+  promiseMs,
+  renewalGapMs,
   WATCHDOG_SLACK_MS,
 } from '../../../src/lease/timing.ts';
 
@@ -215,22 +219,21 @@ it('without a watchdog, the slave takes over if and only if all conditions hold'
   expect(takeovers).toBe(2 * 2 * 2);
 });
 
+it('a slave waits for the term in the lease, although the record has a shorter delay', () => {
+  const situation = { ...lost, lease: { ...lease, termMs: 60_000 } };
+  expect(decideFailover(situation)).toMatchObject({ verdict: 'wait' });
+  expect(failoverDelayMs(situation)).toBe(60_000);
+});
+
 describe('the lease timing', () => {
-  it('allows two failed renewals before any app stops', () => {
-    expect(LEASE_RENEW_INTERVAL_MS + 2 * LEASE_RENEW_TIMEOUT_MS).toBeLessThan(LEASE_STOP_AFTER_MS);
+  const term = DEFAULT_LEASE_TERM_MS;
+
+  it('allows two failed renewals without a gap', () => {
+    expect(LEASE_RENEW_INTERVAL_MS + 2 * LEASE_RENEW_TIMEOUT_MS).toBeLessThan(renewalGapMs(term));
   });
 
-  it('lets the watchdog stop the apps before any failover', () => {
-    expect(WATCHDOG_FREEZE_AFTER_MS + WATCHDOG_SLACK_MS).toBeLessThan(LEASE_PROMISE_MS);
-  });
-
-  it("kills the master's containers before the slave may start", () => {
-    for (let age = 0; age <= LEASE_KILL_AFTER_MS + 2_000; age += 100) {
-      const stoppedAt =
-        Math.max(age, LEASE_STOP_AFTER_MS) + stopGraceSeconds(Math.max(age, LEASE_STOP_AFTER_MS)) * 1000;
-      if (age <= LEASE_KILL_AFTER_MS) expect(stoppedAt).toBeLessThanOrEqual(LEASE_KILL_AFTER_MS + 1_000);
-      else expect(stopGraceSeconds(age)).toBe(0);
-    }
-    expect(LEASE_KILL_AFTER_MS + 1_000).toBeLessThan(MIN_FAILOVER_DELAY_MS);
+  it('lets the watchdog freeze the apps before any failover', () => {
+    expect(freezeDelayMs(term) + WATCHDOG_SLACK_MS).toBeLessThan(promiseMs(term));
+    expect(promiseMs(term)).toBeLessThan(MIN_FAILOVER_DELAY_MS);
   });
 });

@@ -12,9 +12,14 @@ const KEY = 'covey/lease/node1';
 let time: VirtualTime;
 let consul: VirtualConsul;
 let isPartitioned: boolean;
-/** The apps that run on this node. `actions` lists each start and stop with its time in seconds. */
+/** The apps that run on this node. `actions` lists each freeze, thaw, stop and start with its time in seconds. */
 let running: Set<string>;
+let frozen: Set<string>;
 let actions: string[];
+/** What Consul's leader shows for each app. The default is `here`. */
+let locations: Map<string, 'moved' | 'undecided'>;
+let afterMs: number;
+let supportsTerms: boolean;
 let stored: StoredLease | null;
 /** The number of peer starts. Each start ends the previous incarnation. */
 let incarnations: number;
@@ -29,6 +34,10 @@ beforeEach(() => {
   consul = createVirtualConsul(time, () => 0.5, { slow: 0, lossy: 0 });
   isPartitioned = false;
   running = new Set();
+  frozen = new Set();
+  locations = new Map();
+  afterMs = 10_000;
+  supportsTerms = true;
   actions = [];
   stored = null;
   incarnations = 0;
@@ -59,9 +68,18 @@ function startPeer(
         if (!isDead()) stored = value;
       },
     },
-    stop: async (names, { graceSeconds }) => {
+    freeze: async (names) => {
+      for (const name of isDead() ? [] : running) {
+        if (names.includes(name) === frozen.has(name)) continue;
+        actions.push(`${seconds()} ${frozen.has(name) ? 'thaw' : 'freeze'} ${name}`);
+        if (!frozen.delete(name)) frozen.add(name);
+      }
+      return true;
+    },
+    stop: async (names) => {
       const ran = isDead() ? [] : names.filter((name) => running.has(name));
-      if (ran.length > 0) actions.push(`${seconds()} stop ${ran.join(' ')} within ${graceSeconds}`);
+      if (ran.length > 0) actions.push(`${seconds()} stop ${ran.join(' ')}`);
+      for (const name of ran) frozen.delete(name);
       const failed = ran.filter((name) => slow.has(name) && !exiting.has(name));
       for (const name of ran)
         if (!failed.includes(name)) {
@@ -77,16 +95,18 @@ function startPeer(
     ...more,
   });
   if (apps)
-    keeper.trackApps(
-      () => apps,
-      async (app) => {
-        if (running.has(app)) return true;
+    keeper.trackApps({
+      apps: () => apps,
+      failoverOf: () => ({ slave: 'node2', afterMs }),
+      supportsTerms: () => supportsTerms,
+      locate: async (app) => locations.get(app) ?? 'here',
+      start: async (app) => {
+        if (running.has(app) || locations.has(app)) return true;
         actions.push(`${seconds()} start ${app}`);
         running.add(app);
         return true;
       },
-      () => 'node2',
-    );
+    });
   void keeper.run();
   return keeper;
 }
@@ -132,74 +152,98 @@ describe('a lease', () => {
   });
 });
 
+/** Runs a peer with these apps for 10 s, and cuts it off from Consul. */
+async function runAndCutOff(apps = ['a'], more: Partial<LeaseKeeperDeps> = {}): Promise<LeaseKeeper> {
+  running = new Set(apps);
+  const keeper = startPeer(apps, 'boot 1', more);
+  await time.runTo(10_000);
+  isPartitioned = true;
+  return keeper;
+}
+
+async function reconnectAt(moment: number, forMs = 5_000): Promise<void> {
+  await time.runTo(moment);
+  isPartitioned = false;
+  await time.runTo(moment + forMs);
+}
+
+const steps = () => actions.map((action) => action.replace(/^\d+ /, ''));
+
 describe('while Consul is unreachable', () => {
-  it('the apps stop in time, and restart when Consul is back', async () => {
-    running.add('a');
-    const keeper = startPeer(['a']);
-    await time.runTo(10_000);
-    isPartitioned = true;
-    await time.runTo(13_500);
-    expect(actions).toEqual([]);
+  it('the apps are frozen in time, and continue when Consul is back', async () => {
+    const keeper = await runAndCutOff();
     await time.runTo(30_000);
-    expect(actions).toEqual([expect.stringMatching(/^1[45] stop a within 2$/)]);
-    expect(keeper.forbids('a')).toBe(true);
-    isPartitioned = false;
-    await time.runTo(35_000);
-    expect(actions.slice(1)).toEqual([expect.stringMatching(/^3[0-3] start a$/)]);
-    expect(keeper.forbids('a')).toBe(false);
+    expect(actions).toEqual([expect.stringMatching(/^1[78] freeze a$/)]);
+    expect([keeper.forbids('a'), keeper.interruptionOf('a')]).toEqual([
+      true,
+      { since: expect.any(Number), isKilled: false },
+    ]);
+    await reconnectAt(30_000);
+    expect(actions.slice(1)).toEqual([expect.stringMatching(/^3[0-4] thaw a$/)]);
+    expect([keeper.forbids('a'), keeper.interruptionOf('a')?.until]).toEqual([false, expect.any(Number)]);
   });
 
-  it('an app whose stop timed out is restarted, even if it is still running when Consul is back', async () => {
-    running.add('a');
-    startPeer(['a']);
-    await time.runTo(10_000);
-    isPartitioned = true;
-    slow.set('a', LEASE_STOP_TIMEOUT_MS + 500);
-    while (actions.length === 0) await time.runTo(time.now() + 100);
-    isPartitioned = false;
-    await time.runTo(30_000);
-    expect([...running]).toEqual(['a']);
-    expect(actions.at(-1)).toMatch(/start a$/);
+  it('nothing happens to the apps if Consul is back within 4 s', async () => {
+    const keeper = await runAndCutOff();
+    await reconnectAt(13_900, 20_000);
+    expect([actions, keeper.interruptionOf('a')]).toEqual([[], undefined]);
   });
 
-  it('an app that starts again is stopped again', async () => {
-    running.add('a');
-    startPeer(['a']);
-    await time.runTo(10_000);
-    isPartitioned = true;
+  it.each([
+    ['`after` postpones the freeze', 30_000, true, /^3[78] freeze a$/],
+    ['the freeze comes within a minute, whatever `after` is', 3_600_000, true, /^6[78] freeze a$/],
+    ['`after` has no effect while an older peer could fail over earlier', 30_000, false, /^1[78] freeze a$/],
+  ])('%s', async (_, after, supports, expected) => {
+    [afterMs, supportsTerms] = [after, supports];
+    await runAndCutOff();
+    await time.runTo(100_000);
+    expect(actions).toEqual([expect.stringMatching(expected)]);
+  });
+
+  it('a frozen app is killed after ten minutes, and restarts when Consul is back', async () => {
+    const keeper = await runAndCutOff();
+    await time.runTo(615_000);
+    expect(steps()).toEqual(['freeze a']);
+    await reconnectAt(620_000, 10_000);
+    expect(steps()).toEqual(['freeze a', 'stop a', 'start a']);
+    expect(keeper.interruptionOf('a')).toMatchObject({ isKilled: true, until: expect.any(Number) });
+  });
+
+  it('an app that cannot be frozen is killed, and is killed again if it starts', async () => {
+    await runAndCutOff(['a'], { freeze: async (apps) => apps.length === 0 });
     await time.runTo(20_000);
     running.add('a');
     await time.runTo(21_000);
-    expect(running.size).toBe(0);
-    expect(actions.at(-1)).toBe('20 stop a within 0');
+    expect(actions).toEqual([expect.stringMatching(/^1[78] stop a$/), '20 stop a']);
   });
 
-  it('a starting peer stops the apps that its predecessor covered', async () => {
-    const boot = 'boot 1';
-    stored = { boot, incarnation: 'x', apps: ['a'], guarded: true, renewedAt: 0 };
+  it('an app whose kill timed out is restarted, even if it is still running when Consul is back', async () => {
+    slow.set('a', LEASE_STOP_TIMEOUT_MS + 500);
+    await runAndCutOff(['a'], { freeze: async (apps) => apps.length === 0 });
+    while (actions.length === 0) await time.runTo(time.now() + 100);
+    await reconnectAt(time.now(), 15_000);
+    expect([[...running], steps().at(-1)]).toEqual([['a'], 'start a']);
+  });
+
+  it('a container that could not start is started when Consul is back', async () => {
+    const keeper = await runAndCutOff();
+    await time.runTo(20_000);
+    running.delete('a');
+    keeper.requestRestart('a');
+    await time.runTo(30_000);
+    expect(running.size).toBe(0);
+    await reconnectAt(30_000, 10_000);
+    expect(steps()).toContain('start a');
+  });
+
+  it('a starting peer freezes the apps that its predecessor of version 0.4.0 covered', async () => {
+    stored = { boot: 'boot 1', incarnation: 'x', apps: ['a'], guarded: true, renewedAt: 0 };
     running.add('a');
     isPartitioned = true;
     await time.runTo(3_000);
     startPeer(undefined);
     await time.runTo(10_000);
-    expect(actions).toEqual(['5 stop a within 2']);
-  });
-
-  it('a peer that has stalled asks the slave again before it stops the apps', async () => {
-    const isInStall = (moment: number) => moment > 20_000 && moment < 26_000;
-    running.add('a');
-    startPeer(['a'], 'boot 1', {
-      time: {
-        now: time.now,
-        sleep: (ms, signal) => time.sleep(isInStall(time.now() + ms) ? 26_000 - time.now() : ms, signal),
-      },
-      confirm: (_slave, signal) => time.sleep(50, signal).then(() => 'epoch'),
-      watchdog: { setDeadlines: () => undefined, appliedAt: time.now, takeKilled: () => [] },
-    });
-    await time.runTo(5_000);
-    isPartitioned = true;
-    await time.runTo(40_000);
-    expect(actions).toEqual([]);
+    expect(actions).toEqual(['8 freeze a']);
   });
 
   it('a peer stops the apps immediately after a reboot', async () => {
@@ -208,7 +252,22 @@ describe('while Consul is unreachable', () => {
     isPartitioned = true;
     startPeer(undefined);
     await time.runTo(1_000);
-    expect(actions).toEqual(['0 stop a within 0']);
+    expect(steps()).toEqual(['freeze a', 'stop a']);
+  });
+
+  it.each([
+    ['thaws the apps if its epoch is unchanged', 'first', ['freeze a', 'thaw a']],
+    ['is not asked again if its epoch has changed', 'second', ['freeze a']],
+  ])('a slave that is reachable again %s', async (_, later, expected) => {
+    let askedAt = 0;
+    const confirm = async () => {
+      if (time.now() > 10_000 && time.now() < 30_000) throw new Error('no route');
+      askedAt = time.now();
+      return time.now() < 30_000 ? 'first' : later;
+    };
+    await runAndCutOff(['a'], { confirm });
+    await time.runTo(40_000);
+    expect([steps(), askedAt > 35_000]).toEqual([expected, later === 'first']);
   });
 
   it('apps that the previous peer left unguarded keep running', async () => {
@@ -218,6 +277,50 @@ describe('while Consul is unreachable', () => {
     const keeper = startPeer(['a']);
     await time.runTo(60_000);
     expect([actions, keeper.forbids('a')]).toEqual([[], false]);
+  });
+});
+
+describe('after a gap in the renewals', () => {
+  it('only the app that has failed over is killed, and it is never thawed', async () => {
+    const apps = ['a', 'b'];
+    const keeper = await runAndCutOff(apps);
+    await time.runTo(25_000);
+    await put({ ...(lease() as Lease), taken_by: 'node2', takes: 1 });
+    locations.set('a', 'moved');
+    apps.shift();
+    await reconnectAt(30_000, 10_000);
+    expect(steps().toSorted()).toEqual(['freeze a', 'freeze b', 'stop a', 'thaw b']);
+    expect([keeper.covers('a'), lease()?.apps, lease()?.taken_by]).toEqual([false, ['b'], undefined]);
+  });
+
+  it.each([
+    ['the peer keeps running', async () => undefined],
+    ['the peer crashes', async () => void startPeer(['a'])],
+    [
+      'the peer is restarted',
+      async (keeper: LeaseKeeper) => {
+        await Promise.all([keeper.close(), time.runTo(41_000)]);
+        startPeer(['a']);
+      },
+    ],
+  ])('an app stays frozen while a failover may be in progress, if %s', async (_, disturb) => {
+    const keeper = await runAndCutOff();
+    locations.set('a', 'undecided');
+    await reconnectAt(30_000, 10_000);
+    await disturb(keeper);
+    await time.runTo(60_000);
+    expect(steps()).toEqual(['freeze a']);
+    locations.clear();
+    await time.runTo(62_000);
+    expect(steps()).toEqual(['freeze a', 'thaw a']);
+  });
+
+  it('an app whose failover was turned off meanwhile continues', async () => {
+    const apps = ['a'];
+    const keeper = await runAndCutOff(apps);
+    apps.pop();
+    await reconnectAt(30_000, 10_000);
+    expect([steps(), keeper.covers('a'), lease()]).toEqual([['freeze a', 'thaw a'], false, undefined]);
   });
 });
 
@@ -234,13 +337,13 @@ describe('a restarted peer', () => {
     expect(actions).toEqual([]);
   });
 
-  it('without stored state reads the lease first, and stops the apps of a foreign lease', async () => {
+  it('without stored state reads the lease first, and checks the apps of a foreign lease', async () => {
     await put({ incarnation: 'x', counter: 7, apps: ['a'], guarded: true });
     running.add('a');
+    locations.set('a', 'undecided');
     startPeer(['a']);
-    await time.runTo(1_000);
-    expect(actions[0]).toBe('0 stop a within 0');
     await time.runTo(5_000);
+    expect(actions).toEqual(['0 freeze a']);
     expect(lease()).toMatchObject({ apps: ['a'], guarded: true });
   });
 
@@ -250,14 +353,16 @@ describe('a restarted peer', () => {
     const keeper = startPeer(['a']);
     expect(keeper.forbids('a')).toBe(true);
     await time.runTo(5_000);
-    expect(running.size).toBe(0);
+    expect(steps()).toEqual(['freeze a']);
   });
 });
 
 describe('a peer that has not read the records', () => {
-  const confirm = async () => 'epoch';
+  let epoch: string;
+  const confirm = async () => epoch;
 
   async function runFirstPeer(): Promise<void> {
+    epoch = 'first';
     running.add('a');
     startPeer(['a'], 'boot 1', { confirm });
     await time.runTo(10_000);
@@ -290,21 +395,23 @@ describe('a peer that has not read the records', () => {
     await runFirstPeer();
     incarnations += 1;
     await time.runTo(20_000);
+    epoch = 'second';
     await put({ ...(lease() as Lease), taken_by: 'node2', takes: 1 });
     expect([await forbidsAfterRestart(), await forbidsAfterRestart()]).toEqual([true, true]);
   });
 
-  it('forbids the app if no peer has run for long enough to allow a manual failover', async () => {
+  it('forbids the app after a manual failover, which does not change the lease', async () => {
     await runFirstPeer();
     incarnations += 1;
     await time.runTo(30_000);
+    epoch = 'second';
     expect([await forbidsAfterRestart(), await forbidsAfterRestart()]).toEqual([true, true]);
   });
 
   it('does not have the app killed if a full disk has left its stored lease outdated', async () => {
     await runFirstPeer();
     const outdated = stored;
-    await time.runTo(60_000);
+    await time.runTo(700_000);
     stored = outdated;
     const passed: AppDeadline[] = [];
     startPeer(undefined, 'boot 1', {
@@ -313,9 +420,10 @@ describe('a peer that has not read the records', () => {
         setDeadlines: (all) => void passed.push(...all.filter(({ killAt }) => killAt <= time.now())),
         appliedAt: time.now,
         takeKilled: () => [],
+        threadRenewal: () => undefined,
       },
     });
-    await time.runTo(70_000);
+    await time.runTo(710_000);
     expect([passed, actions]).toEqual([[], []]);
   });
 });
@@ -335,13 +443,14 @@ describe('restoring an older Consul backup', () => {
     startPeer(['a'], boot);
     await time.runTo(30_000);
     actions = [];
+    locations.set('a', 'undecided');
     return () => {
       restore();
       expect(lease()?.incarnation).toBe(old);
     };
   }
 
-  it('stops nothing if this node has just renewed its lease', async () => {
+  it('freezes nothing if this node has just renewed its lease', async () => {
     const restore = await backUpAndRestart();
     restore();
     await time.runTo(40_000);
@@ -349,47 +458,40 @@ describe('restoring an older Consul backup', () => {
     expect(lease()).toMatchObject({ apps: ['a'], guarded: true });
   });
 
-  it('stops the app if the lease has expired, because the backup may predate a takeover', async () => {
+  it('freezes the app if the lease has expired, because the backup may predate a takeover', async () => {
     const restore = await backUpAndRestart();
     // The peer dies, and the app keeps running.
     incarnations += 1;
     await time.runTo(45_000);
     restore();
     startPeer(['a']);
-    await time.runTo(46_000);
-    expect(actions[0]).toBe('45 stop a within 0');
+    await time.runTo(50_000);
+    expect(actions).toEqual(['45 freeze a']);
   });
 
-  it('stops the app if another node then takes the lease', async () => {
+  it('freezes the app if another node then takes the lease', async () => {
     const restore = await backUpAndRestart();
     restore();
     await put({ ...(lease() as Lease), taken_by: 'node2', takes: 1 });
     await time.runTo(32_000);
-    expect(actions[0]).toMatch(/^3[01] stop a within 0$/);
+    expect(actions).toEqual([expect.stringMatching(/^3[01] freeze a$/)]);
   });
 
-  it('stops the app if the restored lease is from before the last reboot', async () => {
+  it('freezes the app if the restored lease is from before the last reboot', async () => {
     const restore = await backUpAndRestart('boot 2');
     restore();
     await time.runTo(32_000);
-    expect(actions[0]).toMatch(/^3[01] stop a within 0$/);
+    expect(actions).toEqual([expect.stringMatching(/^3[01] freeze a$/)]);
   });
 });
 
-it('if another node takes the lease, the app stops, and restarts if it still belongs on this node', async () => {
-  running.add('a');
-  startPeer(['a']);
-  await time.runTo(10_000);
-  const taken = lease() as Lease;
-  isPartitioned = true;
+it('if another node takes the lease, the app is frozen at once, because the clock may have stood still', async () => {
+  await runAndCutOff();
   await time.runTo(12_000);
-  await put({ ...taken, taken_by: 'node2', takes: 1 });
-  isPartitioned = false;
-  await time.runTo(20_000);
-  expect(actions).toEqual([
-    expect.stringMatching(/^1[23] stop a within 0$/),
-    expect.stringMatching(/^1[2-6] start a$/),
-  ]);
+  await put({ ...(lease() as Lease), taken_by: 'node2', takes: 1 });
+  locations.set('a', 'undecided');
+  await reconnectAt(12_100);
+  expect(actions).toEqual([expect.stringMatching(/^1[23] freeze a$/)]);
   expect(lease()?.taken_by).toBeUndefined();
 });
 
@@ -407,7 +509,7 @@ describe('a peer that shuts down', () => {
     expect(actions).toEqual([]);
   });
 
-  it('stops its apps if it cannot update its lease', async () => {
+  it('freezes its apps if it can update neither its lease nor a watchdog', async () => {
     running.add('a');
     const keeper = startPeer(['a']);
     await time.runTo(10_000);
@@ -415,7 +517,7 @@ describe('a peer that shuts down', () => {
     const closing = keeper.close();
     await time.runTo(15_000);
     await closing;
-    expect(actions).toEqual([expect.stringContaining('stop a')]);
+    expect(steps()).toEqual(['freeze a']);
     expect(stored?.guarded).toBe(true);
   });
 });

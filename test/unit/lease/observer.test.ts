@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createLeaseObserver, type LeaseObserver } from '../../../src/lease/observer.ts';
-import { LEASE_PROMISE_MS } from '../../../src/lease/timing.ts';
 import { formatLease, type Lease, parseLease } from '../../../src/lease/value.ts';
+
+const LEASE_PROMISE_MS = 9_500;
 
 const lease: Lease = { incarnation: 'a', counter: 1, apps: ['app'], guarded: true };
 const entries = (more: Partial<Lease> = {}) => [
@@ -68,6 +69,12 @@ it('signs of life are measured from the last renewal, and an older one does not 
   expect(observer.leaseOf('node1')?.seenAfter).toBe(7_000);
   observer.updateLeases(entries({ counter: 2 }));
   expect(observer.leaseOf('node1')?.seenAfter).toBe(0);
+});
+
+it('a confirmation rules out the failover of an app with a longer term for longer', () => {
+  observer.confirm('node1');
+  now += LEASE_PROMISE_MS;
+  expect([observer.withdraw('node1'), observer.withdraw('node1', 60_000)]).toEqual([0, 50_000]);
 });
 
 it('a confirmation rules out a failover for its duration, and a failover changes the epoch', () => {

@@ -1,7 +1,8 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { createLeaseEnforcer } from '../../../src/lease/enforcer.ts';
 import { createAppStopper } from '../../../src/lease/stopping.ts';
-import { MAX_GRACEFUL_STOPS } from '../../../src/lease/timing.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** Returns an app stopper on a fake Docker engine that has these containers, by project. */
@@ -50,66 +51,46 @@ describe('stopping apps', () => {
     });
     expect(errors).toEqual(Array(2).fill('Cannot stop the app, will retry: Docker does not answer'));
   });
+});
 
-  it.each([
-    [MAX_GRACEFUL_STOPS, 2],
-    [MAX_GRACEFUL_STOPS + 1, 0],
-  ])('gives %i containers a grace period of %i s', async (count, seconds) => {
-    const { stop, stopped } = stopperWith({
-      am1: ['web'],
-      bm1: Array(count - 1).fill('web'),
-      cm1: ['other'],
+describe('restarting killed apps', () => {
+  const { signal } = new AbortController();
+  const mayRun = () => true;
+  const createEnforcer = () =>
+    createLeaseEnforcer({
+      stop: async (apps) => ({ ran: [...apps], failed: [] }),
+      freeze: async () => true,
+      time: systemClock,
+      logger: { info: () => undefined, warn: () => undefined, error: () => undefined },
     });
-    await stop(['a_m.1', 'b_m.1'], { graceSeconds: 2 });
-    expect(stopped).toEqual(Array(count).fill(`web within ${seconds}`));
-  });
-});
 
-it('a restart is aborted if the lease is lost again, and is retried later', async () => {
-  let isRunning = true;
-  const stop = async () => {
-    const ran = isRunning ? ['a'] : [];
-    isRunning = false;
-    return { ran, failed: [] };
-  };
-  const enforcer = createLeaseEnforcer(stop, { error: () => undefined });
-  expect(await enforcer.stopAll(['a'], 5_000)).toBe(false);
-  expect(await enforcer.stopAll(['a'], 5_200)).toBe(true);
-  const { signal } = new AbortController();
-  const first = Promise.withResolvers<unknown>();
-  const starting = enforcer.startAgain(
-    (_app, until) =>
-      new Promise((resolve) => {
-        until.addEventListener('abort', () => resolve(false));
-        first.resolve(until);
-      }),
-    signal,
-  );
-  await first.promise;
-  await enforcer.stopAll(['a'], 5_000);
-  await starting;
-  expect(((await first.promise) as AbortSignal).reason.message).toBe(
-    'This node lost its lease for automatic failover.',
-  );
-  const started: string[] = [];
-  const start = async (app: string) => started.push(app) > 0;
-  await enforcer.startAgain(start, signal);
-  await enforcer.startAgain(start, signal);
-  expect(started).toEqual(['a']);
-});
-
-it('an app that is slow to restart delays neither the start nor the retry of another app', async () => {
-  const enforcer = createLeaseEnforcer(async (apps) => ({ ran: [...apps], failed: [] }), {
-    error: () => undefined,
+  it('starts an app again if it was killed once more during its start', async () => {
+    const enforcer = createEnforcer();
+    await enforcer.stop(['a'], 0);
+    const first = Promise.withResolvers<boolean>();
+    enforcer.startAgain(() => first.promise, mayRun, signal);
+    await enforcer.stop(['a'], 0);
+    first.resolve(true);
+    const started: string[] = [];
+    for (const _attempt of [1, 2]) {
+      await setImmediate();
+      enforcer.startAgain(async (app) => started.push(app) > 0, mayRun, signal);
+    }
+    expect(started).toEqual(['a']);
   });
-  await enforcer.stopAll(['slow', 'quick'], 5_000);
-  const attempts: string[] = [];
-  const start = (app: string, _signal: AbortSignal, stoppedAt?: number) => {
-    attempts.push(`${app} ${typeof stoppedAt}`);
-    return app === 'slow' ? new Promise<boolean>(() => undefined) : Promise.resolve(false);
-  };
-  const { signal } = new AbortController();
-  await enforcer.startAgain(start, signal);
-  await enforcer.startAgain(start, signal);
-  expect(attempts).toEqual(['slow number', 'quick number', 'quick number']);
+
+  it('lets a slow app delay neither the start nor the retry of another app', async () => {
+    const enforcer = createEnforcer();
+    await enforcer.stop(['slow', 'quick'], 0);
+    const attempts: string[] = [];
+    const start = (app: string) => {
+      attempts.push(app);
+      return app === 'slow' ? new Promise<boolean>(() => undefined) : Promise.resolve(false);
+    };
+    for (const _attempt of [1, 2]) {
+      enforcer.startAgain(start, mayRun, signal);
+      await setImmediate();
+    }
+    expect(attempts).toEqual(['slow', 'quick', 'quick']);
+  });
 });

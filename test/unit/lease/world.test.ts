@@ -82,6 +82,29 @@ function brokenMachineScenario(seed: number): SimulatedFault[] {
   return [...broken, ...randomFaults(seed).slice(0, 2)];
 }
 
+/** Returns faults of a master that is slow, or paused as a whole, while its failover delay may change. */
+function slowMachineScenario(seed: number): SimulatedFault[] {
+  const random = seededRandom(seed * 15_485_863);
+  const between = (min: number, max: number) => min + random() * (max - min);
+  const kinds = [
+    ...(['pause', 'pause', 'pause', 'stall', 'slow', 'slow', 'partition', 'partition'] as const),
+    ...(['consul', 'island', 'manual', 'peer', 'new-slave', 'handover', 'after'] as const),
+  ];
+  const at = between(14_000, 30_000);
+  return Array.from({ length: 2 + Math.floor(random() * 4) }, (): SimulatedFault => {
+    const kind = kinds[Math.floor(random() * kinds.length)] ?? 'pause';
+    const node = kind === 'peer' && random() < 0.5 ? 'node2' : 'node1';
+    const durationMs = kind === 'after' ? between(10_000, 30_000) : between(1_000, 40_000);
+    return { kind, node, at: at + between(0, 20_000), for: durationMs };
+  });
+}
+
+/** One third of the runs begin with a longer failover delay. */
+const slowMachineOptions = (seed: number) => ({
+  hasWatchdog: true,
+  afterMs: seed % 3 === 0 ? 45_000 : 10_000,
+});
+
 const faultAt = (
   kind: SimulatedFault['kind'],
   at: number,
@@ -123,6 +146,31 @@ describe('two nodes never run the app at the same time', () => {
     expect(takeovers).toBeGreaterThan(runs / 5);
   });
 
+  it('if the master is paused, blocked or slow', { timeout: TIMEOUT_MS }, async () => {
+    let [takeovers, thaws] = [0, 0];
+    for (const seed of seeds(RUNS)) {
+      const faults = slowMachineScenario(seed);
+      const result = await simulateTakeover(seed, faults, 100_000, slowMachineOptions(seed));
+      const context = `seed ${seed}: ${JSON.stringify(faults)}`;
+      expect(result.twoWritersAt, context).toBeUndefined();
+      if (result.takenOverAt !== undefined) takeovers += 1;
+      else if (faults.every(({ kind }) => kind !== 'handover')) {
+        expect(result, context).toMatchObject({ stops: 0, running: ['node1'] });
+        if (result.frozenUntil !== undefined) thaws += 1;
+      }
+    }
+    expect(takeovers).toBeGreaterThan(RUNS / 10);
+    expect(thaws).toBeGreaterThan(RUNS / 10);
+  });
+
+  it('if the watchdog dies while the master is cut off', { timeout: TIMEOUT_MS }, async () => {
+    for (const seed of seeds(Math.ceil(RUNS / 10))) {
+      const faults = [faultAt('partition', 20_000), faultAt('watchdog', 19_000 + ((seed * 487) % 10_000))];
+      const result = await simulateTakeover(seed, faults, 45_000, { hasWatchdog: true });
+      expect(result, `seed ${seed}`).toMatchObject({ twoWritersAt: undefined, stops: 0, running: ['node2'] });
+    }
+  });
+
   it('if the slave confirms the lease during a change of the slave or a manual failover', {
     timeout: TIMEOUT_MS,
   }, async () => {
@@ -150,6 +198,25 @@ describe('two nodes never run the app at the same time', () => {
     }
     expect(takeovers).toBeGreaterThan(runs / 10);
   });
+});
+
+describe('the simulation', () => {
+  it.each(['thaw-on-renewal', 'thaw-on-confirmation', 'ignore-term'] as const)(
+    'finds a second writer with the planted bug %s',
+    { timeout: TIMEOUT_MS },
+    async (bug) => {
+      const hasSecondWriter = async (seed: number) =>
+        (
+          await simulateTakeover(seed, slowMachineScenario(seed), 100_000, {
+            ...slowMachineOptions(seed),
+            bug,
+          })
+        ).twoWritersAt !== undefined;
+      let seed = 1;
+      while (seed < 500 && !(await hasSecondWriter(seed))) seed += 1;
+      expect(seed).toBeLessThan(500);
+    },
+  );
 });
 
 describe('the slave', () => {
@@ -197,6 +264,7 @@ describe('with a watchdog', () => {
       [faultAt('peer', 20_000), faultAt('partition', 22_000)],
       31_000,
     ],
+    ['has a peer whose event loop hangs', [faultAt('stall', 20_000)], 60_000],
     ['hands the app over', [faultAt('handover', 20_000)], 10_000],
     [
       'hands the app over while Docker hangs',
@@ -205,7 +273,7 @@ describe('with a watchdog', () => {
     ],
   ])('the slave takes over from a master that %s', async (_label, faults, withinMs) => {
     for (const seed of seeds(10)) {
-      const result = await simulateTakeover(seed, faults, 80_000, options);
+      const result = await simulateTakeover(seed, faults, 90_000, options);
       expect(result, `seed ${seed}`).toMatchObject({ twoWritersAt: undefined, running: ['node2'] });
       expect(result.takenOverAt, `seed ${seed}`).toBeLessThan(20_000 + withinMs);
     }
@@ -214,7 +282,7 @@ describe('with a watchdog', () => {
   it.each<[string, SimulatedFault[], number]>([
     ['is stopped on purpose for a minute', [faultAt('stop', 20_000, { for: 60_000 })], 0],
     ['is back while the app is frozen', [faultAt('peer', 20_000, { for: 13_000 })], 0],
-    ['is back after the app was killed', [faultAt('peer', 20_000, { for: 19_000 })], 0],
+    ['is back just before the failover', [faultAt('peer', 20_000, { for: 19_000 })], 0],
     [
       'cancels a handover',
       [
@@ -225,11 +293,42 @@ describe('with a watchdog', () => {
     ],
   ])('the app stays on a master whose peer %s', async (_label, faults, stops) => {
     for (const seed of seeds(10))
-      expect(await simulateTakeover(seed, faults, 100_000, options), `seed ${seed}`).toEqual({
+      expect(await simulateTakeover(seed, faults, 100_000, options), `seed ${seed}`).toMatchObject({
         twoWritersAt: undefined,
         takenOverAt: undefined,
         stops,
         running: ['node1'],
+      });
+  });
+});
+
+describe('an app on a slow master', () => {
+  const options = { slow: 0, lossy: 0, hasWatchdog: true };
+  const isUntouched = { takenOverAt: undefined, stops: 0, running: ['node1'] };
+
+  it.each<[string, SimulatedFault[]]>([
+    ['with Consul and its slave', []],
+    ['without Consul', [faultAt('consul', 29_000)]],
+    ['without its slave', [faultAt('partition', 15_000, { node: 'node2' })]],
+  ])('continues within 2 s after a pause of up to 9 s, %s', async (_label, others) => {
+    for (const seed of seeds(18)) {
+      const pause = faultAt('pause', 20_000 + seed * 53, { for: seed * 500 });
+      const result = await simulateTakeover(seed, [pause, ...others], 60_000, options);
+      expect(result, `seed ${seed}`).toMatchObject(isUntouched);
+      expect(result.frozenUntil ?? 0, `seed ${seed}`).toBeLessThan(pause.at + pause.for + 2_000);
+    }
+  });
+
+  it.each<[string, SimulatedFault[], number]>([
+    ["its peer's event loop is blocked for 25 s", [faultAt('stall', 20_000, { for: 25_000 })], 10_000],
+    ['every message takes up to 2 s', [faultAt('slow', 20_000, { for: 60_000 })], 10_000],
+    ['it is cut off for less than its `after`', [faultAt('partition', 20_000, { for: 40_000 })], 50_000],
+  ])('is never frozen if %s', async (_label, faults, afterMs) => {
+    for (const seed of seeds(10))
+      expect(await simulateTakeover(seed, faults, 90_000, { ...options, afterMs }), `seed ${seed}`).toEqual({
+        ...isUntouched,
+        twoWritersAt: undefined,
+        frozenUntil: undefined,
       });
   });
 });
@@ -263,14 +362,14 @@ describe('the master', () => {
       ]);
   });
 
-  it('restarts its app after a partition that is shorter than the failover delay', async () => {
+  it('keeps its containers during a partition that is shorter than the failover delay', async () => {
     for (const seed of seeds(20)) {
-      const { running } = await simulateTakeover(
+      const { running, stops } = await simulateTakeover(
         seed,
         [faultAt('partition', 20_000, { for: 6_500 })],
         60_000,
       );
-      expect(running, `seed ${seed}`).toEqual(['node1']);
+      expect([stops, running], `seed ${seed}`).toEqual([0, ['node1']]);
     }
   });
 

@@ -54,6 +54,7 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     saved: [],
     unchanged: [],
     uses: [],
+    pausedApps: [],
     failingSites: [],
     notifier: undefined,
     receipts: [],

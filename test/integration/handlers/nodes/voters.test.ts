@@ -68,15 +68,19 @@ it('seven servers become five voters, a dead voter is replaced, and no role chan
     node: 'node6',
     kv: runManager(node(6), port),
     stop,
+    freeze: async () => true,
     file,
     boot: 'boot',
     time: sinceBootClock,
     logger,
   });
-  keeper.trackApps(
-    () => ['shop'],
-    async () => true,
-  );
+  keeper.trackApps({
+    apps: () => ['shop'],
+    failoverOf: () => undefined,
+    supportsTerms: () => true,
+    locate: async () => 'here',
+    start: async () => true,
+  });
   void keeper.run();
   onTestFinished(keeper.close);
 
@@ -99,6 +103,7 @@ it('seven servers become five voters, a dead voter is replaced, and no role chan
     expect.objectContaining({ name: 'node2', state: 'failed', server: false }),
   );
   expect(stop).not.toHaveBeenCalled();
+  expect(keeper.interruptionOf('shop')).toBeUndefined();
 
   await node(2).powerOn();
   await eventually(async () => {

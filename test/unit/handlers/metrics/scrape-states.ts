@@ -63,6 +63,7 @@ export const populatedState: ScrapeState = {
     sizes: [],
     unchanged: [],
     compared: undefined,
+    pausedApps: [],
     failingSites: [],
     notifier: undefined,
     receipts: [],
