@@ -79,6 +79,8 @@ export interface Container {
   links: readonly string[];
   /** The time of the last start, or the epoch if the container was never started. */
   startedAt: Date;
+  /** Present if its state is `exited`. */
+  exitedAt?: Date;
   restarts: number;
   /** Whether Docker restarts the container if it exits without having been stopped. */
   restartable: boolean;
@@ -178,6 +180,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ],
     // Docker reports the year 1 for "never".
     startedAt: started.getTime() > 0 ? started : new Date(0),
+    ...(info.State.Status === 'exited' && { exitedAt: new Date(info.State.FinishedAt) }),
     restarts: info.RestartCount,
     restartable: !['', 'no'].includes(info.HostConfig.RestartPolicy?.Name ?? ''),
     alwaysRestarted: !['', 'no', 'on-failure'].includes(info.HostConfig.RestartPolicy?.Name ?? ''),

@@ -80,6 +80,8 @@ export interface LeaseKeeper extends Pick<LeaseEnforcer, 'interruptionOf' | 'req
   covers(app: string): boolean;
   /** Returns true if the app must not run here, because it may have failed over. */
   forbids(app: string): boolean;
+  /** Returns true while the app is frozen, and may still continue here. */
+  isPaused(app: string): boolean;
   handovers: Pick<Handovers, 'apps' | 'release' | 'end'> & {
     /**
      * Begins the app's handover, and tries once to stop it. Returns true if none of its processes runs,
@@ -463,6 +465,10 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     },
     covers: (app) => coverage.apps.has(app),
     forbids,
+    isPaused: (app) => {
+      const { freezeAt, killAt } = deadlineOf(app);
+      return forbids(app) && Number.isFinite(freezeAt) && time.now() < killAt && !isHandedOver(app);
+    },
     interruptionOf: enforcer.interruptionOf,
     requestRestart: enforcer.requestRestart,
     handovers: { ...handovers, stop: stopForHandover },

@@ -53,7 +53,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const disks = await disksFeature(core);
   const catalog = catalogFeature(core);
   const images = imagesFeature(core, access, tenants, volumes, releases, disks, catalog.findChangedTemplates);
-  const reconciler = createReconciler(core, releases, images);
+  const reconciler = createReconciler(core, releases, images, operations);
   const containers = containersFeature(core, secrets, releases, images);
   const apps = appsFeature(
     core,

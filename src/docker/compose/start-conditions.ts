@@ -50,3 +50,9 @@ export function servicesWithStartActions(model: unknown): string[] {
     .filter(([, each]) => each.post_start?.length || each.secrets?.length || each.configs?.length)
     .map(([name]) => name);
 }
+
+/** Returns the services whose successful exit other services wait for. */
+export const taskServicesOf = (model: unknown): string[] =>
+  [...startConditionsOf(model).values()]
+    .flat()
+    .flatMap(({ service, condition }) => (condition === 'service_completed_successfully' ? [service] : []));

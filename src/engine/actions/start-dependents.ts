@@ -1,6 +1,10 @@
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
-import { type StartCondition, startConditionsOf } from '../../docker/compose/start-conditions.ts';
+import {
+  type StartCondition,
+  startConditionsOf,
+  taskServicesOf,
+} from '../../docker/compose/start-conditions.ts';
 import { hasExited } from '../../docker/containers.ts';
 import type { Container } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -134,9 +138,7 @@ export async function startDespiteFailedTasks(
   start: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const { signal, onLine } = options;
-  const tasks = [...startConditionsOf(await readPinnedModel(selected.folder)).values()]
-    .flat()
-    .flatMap(({ service, condition }) => (condition === 'service_completed_successfully' ? [service] : []));
+  const tasks = taskServicesOf(await readPinnedModel(selected.folder));
   if (tasks.length === 0) return start(signal);
   const before = await serviceContainers(deps.engine, selected, signal);
   const attempt = new AbortController();

@@ -75,6 +75,7 @@ export async function volumesFeature({
   const driver = await startVolumeDriver(config, {
     store,
     mounts,
+    lease: guards.lease.keeper,
     remakes: guards.hasRunScript,
     gossip,
     logger,

@@ -1,12 +1,19 @@
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import type { Config } from '../../config/schema.ts';
 import type { MountGuard } from '../../engine/guards/mounts.ts';
+import type { LeaseKeeper } from '../../lease/keeper.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { createVolumeDriver, serveVolumeDriver } from '../../volumes/driver.ts';
 import { lastVolumeStateOf } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
+
+/** Docker waits about 30 s for a mount, and does not try to start the container again. */
+const LEASE_WAIT = { timeoutMs: 20_000, intervalMs: 100 };
+
+type MountLease = Pick<LeaseKeeper, 'isPaused' | 'forbids' | 'requestRestart'>;
 
 interface CreateCheckDeps {
   store: Pick<VolumeStore, 'list' | 'snapshots'>;
@@ -25,12 +32,14 @@ export function startVolumeDriver(
   {
     store,
     mounts,
+    lease,
     remakes,
     gossip,
     logger,
   }: Pick<CreateCheckDeps, 'remakes'> & {
     store: VolumeStore;
     mounts: MountGuard;
+    lease: MountLease;
     gossip: Pick<NodeGossip, 'states'>;
     logger: Logger;
   },
@@ -41,7 +50,7 @@ export function startVolumeDriver(
         name !== node &&
         publishedFactsOf(state).volumes.some((each) => each.volume === volume && each.newest),
     )?.[0];
-  const mayMount = createMountCheck(store, mounts);
+  const mayMount = createMountCheck(store, mounts, lease);
   const mayCreate = createVolumeCreationCheck({ store, mounts, remakes, replicaOn }, driver.name);
   return serveVolumeDriver(driver.name, createVolumeDriver({ store, log: logger, mayMount, mayCreate }), {
     directory: driver.pluginDir,
@@ -50,13 +59,20 @@ export function startVolumeDriver(
 
 /**
  * Returns the driver's check for a mount. It rejects the volumes that the mount guard rejects, and
- * a provisional volume unless the step that created it has allowed the mount.
+ * a provisional volume unless the step that created it has allowed the mount. While the lease has
+ * paused the app, the mount waits. If that takes too long, the lease starts the container later.
  */
 export function createMountCheck(
   store: Pick<VolumeStore, 'provisional'>,
-  mounts: Pick<MountGuard, 'refusal' | 'allows'>,
+  mounts: Pick<MountGuard, 'refusal' | 'allows' | 'ownerHere'>,
+  lease: MountLease,
 ) {
   return async (volume: string): Promise<void> => {
+    const app = mounts.ownerHere(volume)?.name;
+    if (app !== undefined) {
+      await pollUntil(() => !lease.isPaused(app), LEASE_WAIT, new AbortController().signal);
+      if (lease.forbids(app)) lease.requestRestart(app);
+    }
     const reason = mounts.refusal(volume);
     // The app's master is another node, or the volume is being moved.
     if (reason !== undefined) throw new CoveyError('refused', reason);

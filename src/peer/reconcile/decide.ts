@@ -66,6 +66,8 @@ export interface UncommittedSituation {
 
 export interface ReconcilePreconditions {
   isLocked: boolean;
+  /** The lock's holder has neither stopped the app nor changed its data so far. */
+  isOnlyPreparing?: boolean;
   /** An interrupted operation must be undone on this node first. The undo then starts the app. */
   isToBeUndone: boolean;
   /**
@@ -79,7 +81,7 @@ export interface ReconcilePreconditions {
 
 /**
  * The next action for an app on this node:
- * - `start`: start the recorded release.
+ * - `start`: start the recorded release. With `isLocked`, an operation is running meanwhile.
  * - `resume`: start the containers that a failover has left waiting for their dependencies.
  * - `stop`: stop `containers`, or all of the app's containers. They are not removed.
  * - `clear`: remove the leftovers of another master's app after snapshotting its data, or remove
@@ -91,7 +93,8 @@ export interface ReconcilePreconditions {
  * - `settled`: there is nothing to do.
  */
 export type ReconcileDecision =
-  | { verdict: 'start' | 'resume' | 'clear' | 'follow' | 'fetch' }
+  | { verdict: 'start'; isLocked?: true }
+  | { verdict: 'resume' | 'clear' | 'follow' | 'fetch' }
   | { verdict: 'stop'; containers?: readonly Container[]; why: string }
   | { verdict: 'wait'; soon: boolean; why: string }
   | { verdict: 'ask'; why: string }
@@ -205,7 +208,9 @@ function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): Reconc
   if (isSettled && !resumes) return { verdict: 'settled' };
   if (isForbidden)
     return { verdict: 'wait', soon: true, why: 'the lease is not held, so the app may have failed over' };
-  if (preconditions?.isLocked) return WAIT_FOR_OPERATION;
+  const hasExited = containers.some(({ state, oneOff }) => state === 'exited' && !oneOff);
+  if (preconditions?.isLocked && !(preconditions.isOnlyPreparing && hasExited && !resumes))
+    return WAIT_FOR_OPERATION;
   if (preconditions?.isToBeUndone)
     return { verdict: 'wait', soon: true, why: 'an interrupted operation must be undone first' };
   if (preconditions && 'master' in preconditions && preconditions.master !== node)
@@ -214,7 +219,8 @@ function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): Reconc
       why: `Not starting the app because ${preconditions.master === undefined ? 'it has no record' : `its master is ${preconditions.master}`}`,
     };
   if (preconditions?.lost !== undefined) return { verdict: 'ask', why: preconditions.lost };
-  if (!resumes) return inBackOff.has('start') ? WAIT_FOR_RETRY : { verdict: 'start' };
+  if (!resumes && inBackOff.has('start')) return WAIT_FOR_RETRY;
+  if (!resumes) return { verdict: 'start', ...(preconditions?.isLocked && { isLocked: true }) };
   return inBackOff.has('resume')
     ? { verdict: 'wait', soon: true, why: 'containers are waiting for their dependencies' }
     : { verdict: 'resume' };

@@ -13,6 +13,7 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import type { Fences } from '../../engine/guards/fences.ts';
 import type { OutgoingMoves } from '../../engine/guards/outgoing-moves.ts';
 import { nodesThatStartedApp, readJournal, startedStepsOf } from '../../engine/journal.ts';
 import type { LeaseKeeper } from '../../lease/keeper.ts';
@@ -20,6 +21,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import type { ReconcilePreconditions, ReconcileSituation } from './decide.ts';
+import { isOperationOnlyPreparing } from './restart.ts';
 import type { StandbyReleases } from './standby-releases.ts';
 
 export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
@@ -28,6 +30,7 @@ export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'dep
   store: Pick<VolumeStore, 'list' | 'provisional'>;
   locks: Pick<Locks, 'holder'>;
   kv: Pick<Kv, 'get'>;
+  fences: Pick<Fences, 'hasPassed'>;
   /** Scans the deploy directory once. The result returns the full paths of an app's releases. */
   deployments(): Promise<(app: string) => string[]>;
   lease: Pick<LeaseKeeper, 'forbids' | 'covers'>;
@@ -217,8 +220,10 @@ async function readPreconditions(
     isLocked: await isAppLocked(deps, name, signal),
     isToBeUndone: false,
   };
-  if (preconditions.isLocked) return preconditions;
-  preconditions.isToBeUndone = await hasPendingUndo(deps, app, signal);
+  if (preconditions.isLocked) {
+    if (!(await isOperationOnlyPreparing(deps, name, signal))) return preconditions;
+    preconditions.isOnlyPreparing = true;
+  } else preconditions.isToBeUndone = await hasPendingUndo(deps, app, signal);
   if (preconditions.isToBeUndone) return preconditions;
   if (needsConsul) {
     preconditions.master = await readCurrentMaster(deps, name, signal);

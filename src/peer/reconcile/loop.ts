@@ -1,10 +1,9 @@
 import { projectOf } from '../../app/identity.ts';
-import { deployDirectory, hasUnderscores } from '../../app/record.ts';
-import { onlyRunningField, runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
+import { runningServicesOf, stoppedServicesOf } from '../../app/stopped.ts';
 import { createAppFilter } from '../../cluster/app-queries.ts';
 import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { restartRelease, startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
+import { startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
@@ -33,13 +32,13 @@ import {
   type ReconcileInspectDeps,
   scanLocalResources,
 } from './inspect.ts';
+import { type RestartDeps, recordedReleaseOf, restartApp, restartBesideOperation } from './restart.ts';
 import type { StandbyReleases } from './standby-releases.ts';
 
-type BringUpDeps = Parameters<typeof restartRelease>[0];
-
-export interface ReconcileLoopDeps extends ReconcileInspectDeps, BringUpDeps {
-  engine: ReconcileInspectDeps['engine'] & BringUpDeps['engine'] & Pick<Engine, 'stopContainer'>;
-  compose: ReconcileInspectDeps['compose'] & BringUpDeps['compose'];
+export interface ReconcileLoopDeps extends ReconcileInspectDeps, RestartDeps {
+  engine: ReconcileInspectDeps['engine'] & RestartDeps['engine'] & Pick<Engine, 'stopContainer'>;
+  compose: ReconcileInspectDeps['compose'] & RestartDeps['compose'];
+  lease: ReconcileInspectDeps['lease'] & RestartDeps['lease'];
   /** Removes the parts of the app that no longer belong on this node, under the app's lock. */
   leave(app: string, signal: AbortSignal): Promise<void>;
   /** Updates this node's services of the app to the recorded release, under the app's lock. */
@@ -211,18 +210,20 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
       const all = decision.containers ?? (await deps.engine.containers({ project, signal }));
       await stop(name, all, decision.why, signal);
     } else if (record) {
-      const releaseDir = deployDirectory(deps.deployRoot, name, record);
-      const underscores = hasUnderscores(project, record);
-      const release = { folder: releaseDir, project, underscores, ...onlyRunningField(record) };
-      await deps.outgoingMoves.end(releaseDir);
+      const release = recordedReleaseOf(deps.deployRoot, { name, record });
+      if (decision.verdict === 'start' && decision.isLocked) {
+        logger.info({ app: name }, 'Starting the app, which the running operation has not stopped');
+        return await restartBesideOperation(deps, { name, record }, signal);
+      }
+      await deps.outgoingMoves.end(release.folder);
       if (decision.verdict === 'resume') {
-        const isWaiting = (container: Container) => isNeverStarted(container, releaseDir);
+        const isWaiting = (container: Container) => isNeverStarted(container, release.folder);
         const onLine = (line: string) => logger.info({ app: name }, `Dependencies are ready: ${line}`);
         await startUnblockedContainers(deps, release, { signal, onLine, isWaiting, waitMs: 0 });
         return;
       }
       logger.info({ app: name }, 'Starting the app because this node is its master');
-      await restartRelease(deps, release, { signal });
+      await restartApp(deps, { name, record }, signal);
     }
   }
 
@@ -394,8 +395,7 @@ export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
     const wasDue = due.has(name);
     due.add(name);
     const isDone = await enqueue('start', name, until, Promise.resolve());
-    // The caller retries with a signal that aborts when the lease is lost. The loop has no such
-    // signal, so it must not retry.
+    // The caller decides when to retry.
     if (!isDone && !wasDue) due.delete(name);
     return isDone;
   };

@@ -2,6 +2,7 @@ import { catchUpServices, releaseArchitecture, syncSlaveRelease } from '../../ha
 import { removeLeftovers } from '../../handlers/apps/leftovers.ts';
 import type { Feature } from '../../handlers/feature.ts';
 import type { ImagesFeature } from '../../handlers/images/feature.ts';
+import type { OperationsFeature } from '../../handlers/operations/feature.ts';
 import type { ReleasesFeature } from '../../handlers/releases/feature.ts';
 import { scanReleaseDirs } from '../../lib/release-dirs.ts';
 import type { PeerCore } from '../core.ts';
@@ -19,6 +20,7 @@ export function createReconciler(
   { consul, docker, store, gossip, proxies, watched, guards, uncommitted, operations, engine }: PeerCore,
   { compose }: ReleasesFeature,
   { regainImage }: ImagesFeature,
+  { turns }: OperationsFeature,
 ): Feature & Pick<ReconcileLoop, 'ready' | 'startWithLease'> {
   const { node, kv, logger, deployRoot } = engine;
   let isCurrent = false;
@@ -46,6 +48,8 @@ export function createReconciler(
     cachedContainers: watched.containers.get,
     kv,
     lease: guards.lease.keeper,
+    fences: guards.fences,
+    turns,
     outgoingMoves: guards.outgoingMoves,
     remembered: proxies.remembered,
     deployments: () => scanReleaseDirs(deployRoot),

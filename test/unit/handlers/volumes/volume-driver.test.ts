@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../../../src/cluster/view.ts';
 import { createMountGuard } from '../../../../src/engine/guards/mounts.ts';
@@ -11,6 +12,12 @@ import { app, view } from '../../peer/reconcile/loop-fixture.ts';
 
 const volumes = ['foo_data'];
 
+const validLease = {
+  isPaused: () => false,
+  forbids: () => false,
+  requestRestart: () => expect.unreachable(),
+};
+
 /** Sets up node n1 with a provisional volume and this view of the records. */
 function node(known: ClusterView) {
   const state = { known };
@@ -19,7 +26,7 @@ function node(known: ClusterView) {
     () => state.known,
     () => false,
   );
-  const mount = createMountCheck({ provisional: async () => volumes }, guard);
+  const mount = createMountCheck({ provisional: async () => volumes }, guard, validLease);
   const tries = (volume: string) =>
     mount(volume).then(
       () => 'mounted',
@@ -27,6 +34,32 @@ function node(known: ClusterView) {
     );
   return { state, guard, tries };
 }
+
+describe('a mount while the lease has paused the app', () => {
+  function mountWhilePaused() {
+    const state = { isPaused: true, isForbidden: true, restarts: [] as string[] };
+    const forbids = () => state.isForbidden;
+    const guard = createMountGuard('n1', () => view(app('foo', 'n1', { volumes })), forbids);
+    const requestRestart = (name: string) => void state.restarts.push(name);
+    const lease = { isPaused: () => state.isPaused, forbids, requestRestart };
+    return { state, mounted: createMountCheck({ provisional: async () => [] }, guard, lease)('foo_data') };
+  }
+
+  it('waits until the lease is back', async () => {
+    const { state, mounted } = mountWhilePaused();
+    await setImmediate();
+    Object.assign(state, { isPaused: false, isForbidden: false });
+    await expect(mounted).resolves.toBeUndefined();
+    expect(state.restarts).toEqual([]);
+  });
+
+  it('makes the lease start the container later if it is refused', async () => {
+    const { state, mounted } = mountWhilePaused();
+    state.isPaused = false;
+    await expect(mounted).rejects.toMatchObject({ code: 'refused' });
+    expect(state.restarts).toEqual(['foo']);
+  });
+});
 
 const NO_DATA = 'Volume foo_data is not ready: an unfinished move is still transferring its data.';
 

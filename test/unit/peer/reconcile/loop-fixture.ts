@@ -3,6 +3,7 @@ import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
 import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import type { Compose } from '../../../../src/docker/compose/compose.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
+import { createStepTurns } from '../../../../src/engine/guards/turns.ts';
 import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Action, Plan } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
@@ -87,7 +88,6 @@ export function loopDeps(overrides: { [K in keyof ReconcileLoopDeps]?: unknown }
     store: { list: async () => [], provisional: async () => [] },
     kv: { get: async () => undefined },
     locks: { holder: async () => undefined },
-    lease: { covers: () => false, forbids: () => false },
     outgoingMoves: { interrupted: () => undefined, end: async () => undefined },
     deployments: async () => () => [],
     regainImage: async () => false,
@@ -102,7 +102,15 @@ export function loopDeps(overrides: { [K in keyof ReconcileLoopDeps]?: unknown }
       failed: () => undefined,
     },
     logger: createLogger({ level: 'silent' }),
+    fences: { hasPassed: () => false },
+    turns: createStepTurns(),
     ...overrides,
+    lease: {
+      covers: () => false,
+      forbids: () => false,
+      interruptionOf: () => undefined,
+      ...(overrides.lease as object),
+    },
   } as unknown as ReconcileLoopDeps;
 }
 
