@@ -70,7 +70,9 @@ export function containersFeature(
   const temporary = createTemporaryContainers(deps);
   const runs = createActiveRuns({ ...cluster, temporary });
   watched.view.subscribe(runs.terminateMoved);
-  const forbids = (app: string) => guards.lease.keeper.forbids(app);
+  const { keeper } = guards.lease;
+  // A command of a paused app waits like the app itself.
+  const forbids = (app: string) => keeper.forbids(app) && !keeper.isPaused(app);
   const connectThroughSidecar = createSidecarConnector({ engine, temporary, relayImage });
   const copies = createCopyRunner({ ...deps, store, health, secrets: files });
   const cron = cronJobs({ ...deps, update });
