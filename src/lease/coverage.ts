@@ -10,7 +10,7 @@ const NEVER = Number.NEGATIVE_INFINITY;
 /** The part of a lease that names its apps. */
 export type LeasedApps = Pick<Lease, 'apps' | 'slaves' | 'terms'>;
 
-/** A period in which no failover has begun. It says nothing about the time before `since`. */
+/** A period in which no failover has begun. One may have begun before `since`. */
 export interface QuietPeriod {
   since: number;
   at: number;

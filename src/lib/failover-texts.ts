@@ -10,4 +10,4 @@ export const FAILOVER_SUSPENSION_TEXTS: Readonly<Record<string, string>> = {
 };
 
 export const FAILOVER_STOP_TEXT =
-  'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.';
+  'With automatic failover, the app pauses while its master reaches neither its slave nor a majority of the nodes.';

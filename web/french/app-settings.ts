@@ -37,8 +37,8 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
     'Le basculement devient automatique à la fin de l’import.',
   'A failover loses the writes since the last replication.':
     'Un basculement perd les écritures depuis la dernière réplication.',
-  'With automatic failover, the app stops while its master reaches neither its slave nor a majority of the nodes.':
-    'Avec le basculement automatique, l’application s’arrête tant que son maître ne peut joindre ni son esclave ni la majorité des nœuds.',
+  'With automatic failover, the app pauses while its master reaches neither its slave nor a majority of the nodes.':
+    'Avec le basculement automatique, l’application se met en pause tant que son maître ne peut joindre ni son esclave ni la majorité des nœuds.',
   'If the master is lost, the app is down until you fail over.':
     'Si le maître est perdu, l’application reste indisponible jusqu’à ce que vous la basculiez.',
   'The slave starts the app {} after the master is lost.':

@@ -17,7 +17,7 @@ const switchHelp = {
   on: `
 The slave starts the app if the master is lost, and covey replaces a missing
 replica. A failover loses the writes since the last replication, and the app
-stops while its master reaches neither its slave nor a majority of the nodes.
+pauses while its master reaches neither its slave nor a majority of the nodes.
 It takes effect in a cluster of three or more nodes. No container is restarted.
 
 Examples:

@@ -72,7 +72,7 @@ it('gives a new app automatic failover, and states the trade-off', async () => {
     '--yes',
   );
   expect(output).toContain('failover: automatic');
-  expect(output).toContain('the app stops while its master reaches neither its slave nor a majority');
+  expect(output).toContain('the app pauses while its master reaches neither its slave nor a majority');
   expect(await fetchPage('node3', HOST, '/notes')).toBe('seeded\n');
   await waitForLease(true);
 });
