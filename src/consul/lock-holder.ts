@@ -16,6 +16,8 @@ export interface LockHolder {
   givesWay?: boolean | undefined;
   /** Marks short background work. An operation waits for it even without `wait`. */
   endsSoon?: boolean | undefined;
+  /** Whether an operation treats the app's master as lost. Version 0.4.0 does not state that. */
+  isMasterLost?: boolean | undefined;
 }
 
 const holderSchema = z.object({
@@ -26,6 +28,7 @@ const holderSchema = z.object({
   by: z.string().optional(),
   givesWay: z.boolean().optional(),
   endsSoon: z.boolean().optional(),
+  isMasterLost: z.boolean().optional(),
 });
 
 const ACTIVITIES: Record<string, string> = {
@@ -40,6 +43,10 @@ const ACTIVITIES: Record<string, string> = {
  * manually. Such a lock is still valid.
  */
 export const parseLockHolder = (value: string): LockHolder | undefined => readJson(value, holderSchema);
+
+/** Returns whether the holder of an app's lock may start the app elsewhere without stopping it first. */
+export const mayBeFailingOver = (holder: LockHolder | undefined): boolean =>
+  holder === undefined || (holder.isMasterLost ?? ['deploy', 'destroy'].includes(holder.operation));
 
 /** Returns a phrase such as `being deployed by node2 for alice since …, request …`. */
 export function describeLockHolder(holder: LockHolder | undefined): string {

@@ -17,8 +17,6 @@ export interface Fences {
    * queried, `failed` if the number cannot be written to disk
    */
   pass(app: string, fence: number): Promise<void>;
-  /** Returns whether this is the last fencing number that was accepted for the app. */
-  hasPassed(app: string, fence: number): boolean;
   /** Counts the calls of `pass` since this peer started. Each step and each transfer of an operation makes one. */
   passCount(app: string): number;
   /**
@@ -82,7 +80,6 @@ export async function openFences(directory: string, deps?: FenceDeps): Promise<F
 
   return {
     passCount,
-    hasPassed: (app, fence) => lastOf(app) === fence,
     assertNoLostJournal: async (app) => {
       const last = accepted.get(app);
       if (!last || ((await readLockIndex(app, deps)) ?? 0) >= last.fence) return;

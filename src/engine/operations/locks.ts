@@ -80,6 +80,7 @@ async function acquireAppLock(deps: EngineContext, app: string, request: Operati
         requestId,
         since: new Date().toISOString(),
         by,
+        isMasterLost: request.isMasterLost ?? false,
         ...(kind === 'follow' && { givesWay: true }),
         ...(isBriefBackgroundWork(request) && { endsSoon: true }),
       },

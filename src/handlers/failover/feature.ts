@@ -48,7 +48,7 @@ export interface FailoverFeature extends Feature {
  * runs failover tests, and rebuilds lost replicas.
  */
 export function failoverFeature(
-  { config, peers, proxies, watched, guards: { lease, fences }, engine, docker, store, gossip }: Core,
+  { config, peers, proxies, watched, guards: { lease }, engine, docker, store, gossip }: Core,
   { vault }: SecretsFeature,
   reconciler: { startWithLease: RestartApp },
   { runCopy }: ContainersFeature,
@@ -165,7 +165,7 @@ export function failoverFeature(
         await proxies.waitForView(signal);
         lease.follow(watched.view.get, {
           supportsTerms,
-          locate: createAppLocator(engine, fences),
+          locate: createAppLocator(engine),
           start: reconciler.startWithLease,
         });
         await Promise.all([watchLeases(deps, signal), runAutomaticFailovers(deps, signal)]);

@@ -1,8 +1,7 @@
 import { APP_PREFIX, lockKey } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { mayBeFailingOver } from '../../engine/guards/failover-lock.ts';
-import type { Fences } from '../../engine/guards/fences.ts';
+import { mayBeFailingOver, parseLockHolder } from '../../consul/lock-holder.ts';
 import { readJournal } from '../../engine/journal.ts';
 import { describeUnfinished } from '../../engine/operations/operation-tracker.ts';
 import type { LeaseRecords } from '../../lease/keeper.ts';
@@ -12,13 +11,11 @@ import type { LeaseRecords } from '../../lease/keeper.ts';
  * overdue. It reads the lock, the journal and the record in the order in which a failover writes them, so
  * it cannot miss one that has begun before the call. Errors: those of `Kv`, and `invalid`.
  */
-export function createAppLocator(
-  { node, kv }: Pick<ClusterContext, 'node' | 'kv'>,
-  fences: Pick<Fences, 'hasPassed'>,
-): LeaseRecords['locate'] {
+export function createAppLocator({ node, kv }: Pick<ClusterContext, 'node' | 'kv'>): LeaseRecords['locate'] {
   return async (app, signal) => {
     const read = (key: string) => kv.get(key, { consistent: true, signal });
-    const isLockedForFailover = mayBeFailingOver(app, await read(lockKey(app)), fences);
+    const lock = await read(lockKey(app));
+    const isLockedForFailover = lock?.session !== undefined && mayBeFailingOver(parseLockHolder(lock.value));
     const journal = (await readJournal(kv, app, signal))?.entry;
     const entry = await read(`${APP_PREFIX}${app}`);
     if (entry === undefined || parseRecord(app, entry.value).master !== node) return 'moved';

@@ -13,7 +13,6 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import type { Fences } from '../../engine/guards/fences.ts';
 import type { OutgoingMoves } from '../../engine/guards/outgoing-moves.ts';
 import { nodesThatStartedApp, readJournal, startedStepsOf } from '../../engine/journal.ts';
 import type { LeaseKeeper } from '../../lease/keeper.ts';
@@ -30,7 +29,6 @@ export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'dep
   store: Pick<VolumeStore, 'list' | 'provisional'>;
   locks: Pick<Locks, 'holder'>;
   kv: Pick<Kv, 'get'>;
-  fences: Pick<Fences, 'hasPassed'>;
   /** Scans the deploy directory once. The result returns the full paths of an app's releases. */
   deployments(): Promise<(app: string) => string[]>;
   lease: Pick<LeaseKeeper, 'forbids' | 'covers'>;

@@ -48,7 +48,6 @@ export function createReconciler(
     cachedContainers: watched.containers.get,
     kv,
     lease: guards.lease.keeper,
-    fences: guards.fences,
     turns,
     outgoingMoves: guards.outgoingMoves,
     remembered: proxies.remembered,

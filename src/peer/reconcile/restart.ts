@@ -5,7 +5,7 @@ import { deployDirectory, hasUnderscores, type NamedRecord } from '../../app/rec
 import { onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { parseLockHolder } from '../../consul/lock-holder.ts';
+import { mayBeFailingOver, parseLockHolder } from '../../consul/lock-holder.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { taskServicesOf } from '../../docker/compose/start-conditions.ts';
 import type { Container } from '../../docker/engine.ts';
@@ -14,8 +14,6 @@ import { serviceContainers } from '../../engine/actions/service-containers.ts';
 import { restartRelease, startUnblockedContainers } from '../../engine/actions/start-dependents.ts';
 import type { ExistingRelease } from '../../engine/actions/start-in-order.ts';
 import type { StartReleaseDeps } from '../../engine/actions/start-release.ts';
-import { mayBeFailingOver } from '../../engine/guards/failover-lock.ts';
-import type { Fences } from '../../engine/guards/fences.ts';
 import type { StepTurns } from '../../engine/guards/turns.ts';
 import { readJournal, startedStepsOf } from '../../engine/journal.ts';
 import { type Action, operationName } from '../../engine/plan.ts';
@@ -24,7 +22,6 @@ import { CoveyError } from '../../lib/errors.ts';
 
 export interface RestartDeps extends StartReleaseDeps, Pick<ClusterContext, 'node' | 'deployRoot'> {
   kv: Pick<Kv, 'get'>;
-  fences: Pick<Fences, 'hasPassed'>;
   turns: StepTurns;
   lease: Pick<LeaseKeeper, 'interruptionOf'>;
 }
@@ -68,14 +65,14 @@ export async function restartApp(deps: RestartDeps, app: NamedRecord, signal: Ab
  * build. Errors: those of `Kv`, and `invalid` for an unreadable journal.
  */
 export async function isOperationOnlyPreparing(
-  { kv, fences }: Pick<RestartDeps, 'kv' | 'fences'>,
+  { kv }: Pick<RestartDeps, 'kv'>,
   app: string,
   signal: AbortSignal,
 ): Promise<boolean> {
   const lock = await kv.get(lockKey(app), { consistent: true, signal });
+  const holder = lock && parseLockHolder(lock.value);
   // Other holders of the lock, such as `covey cp`, keep no journal.
-  const hasJournal = operationName.safeParse(lock && parseLockHolder(lock.value)?.operation).success;
-  if (!hasJournal || mayBeFailingOver(app, lock, fences)) return false;
+  if (!operationName.safeParse(holder?.operation).success || mayBeFailingOver(holder)) return false;
   const entry = (await readJournal(kv, app, signal))?.entry;
   if (entry === undefined) return true;
   return !entry.committed && startedStepsOf(entry).every(({ step }) => HARMLESS_STEPS.has(step.action.kind));

@@ -59,7 +59,7 @@ async function startKeeper(more: Partial<LeaseKeeperDeps> = {}): Promise<LeaseKe
     apps: () => ['a'],
     failoverOf: () => ({ slave: 'node2', afterMs: 10_000 }),
     supportsTerms: () => true,
-    locate: createAppLocator({ node: 'node1', kv }, { hasPassed: () => false }),
+    locate: createAppLocator({ node: 'node1', kv }),
     start: () => expect.fail('no app needs a restart'),
   });
   void keeper.run();

@@ -102,7 +102,6 @@ export function loopDeps(overrides: { [K in keyof ReconcileLoopDeps]?: unknown }
       failed: () => undefined,
     },
     logger: createLogger({ level: 'silent' }),
-    fences: { hasPassed: () => false },
     turns: createStepTurns(),
     ...overrides,
     lease: {

@@ -20,7 +20,7 @@ const ACTIONS = {
 
 interface Situation {
   /** The operation that holds the lock, and the steps that it has begun. */
-  lock?: { operation: string; begun: (keyof typeof ACTIONS)[]; hasRunHere?: boolean };
+  lock?: { operation: string; begun: (keyof typeof ACTIONS)[]; isMasterLost?: boolean | undefined };
   /** False if something other than the lease has stopped the app. */
   isKilled?: boolean;
   beforeStart?(): Promise<void>;
@@ -57,7 +57,7 @@ async function stoppedApp({ lock, isKilled = true, beforeStart }: Situation) {
     started.push(id);
     Object.assign(containers.find((each) => each.id === id) ?? {}, { state: 'running' });
   };
-  const holder = lock && { node: 'n2', operation: lock.operation, requestId: 'r', since: '' };
+  const holder = lock && { node: 'n2', requestId: 'r', since: '', isMasterLost: false, ...lock };
   const stored: Record<string, string | undefined> = {
     'lock/app/shop': JSON.stringify(holder),
     'covey/journal/shop': lock && journalOf(lock.begun),
@@ -76,7 +76,6 @@ async function stoppedApp({ lock, isKilled = true, beforeStart }: Situation) {
       get: async (key: string) => stored[key] && { value: stored[key], modifyIndex: FENCE, session: 's' },
     },
     locks: { holder: async () => holder },
-    fences: { hasPassed: (_app: string, fence: number) => fence === FENCE && lock?.hasRunHere !== false },
     lease: { interruptionOf: () => (isKilled ? { since, isKilled } : undefined) },
     view: () => view(app('shop', 'n1', { ct })),
   });
@@ -101,7 +100,8 @@ describe('while an operation holds the lock', () => {
 
   it.each<[string, NonNullable<Situation['lock']>]>([
     ['has stopped it', { operation: 'deploy', begun: ['writes', 'stop'] }],
-    ['may be a failover', { operation: 'deploy', begun: [], hasRunHere: false }],
+    ['is a failover', { operation: 'deploy', begun: [], isMasterLost: true }],
+    ['is a deploy by an older peer', { operation: 'deploy', begun: [], isMasterLost: undefined }],
     ['keeps no journal', { operation: 'cp', begun: [] }],
   ])('the app stays down if the operation %s', async (_, lock) => {
     const { restart, started } = await stoppedApp({ lock });
