@@ -73,6 +73,8 @@ export interface Feature {
   observer?: OperationObserver;
   /** The prefix of the feature's Consul keys `PREFIX + APP`, which are deleted with the app. */
   appKeyPrefix?: string;
+  /** Is awaited when the peer stops, while its servers and background tasks still run. Never throws. */
+  beforeStop?: () => Promise<void>;
   /** Is called when the peer stops, after all background tasks have finished. */
   close?: () => Promise<unknown>;
 }

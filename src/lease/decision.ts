@@ -4,6 +4,7 @@ import {
   FAILOVER_HEAD_START_MS,
   LEASE_OVERDUE_AFTER_MS,
   LEASE_UNGUARDED_AFTER_MS,
+  STOPPED_DOCKER_DELAY_MS,
 } from './timing.ts';
 
 /** The facts from which a slave decides on an automatic failover. Durations are in milliseconds. */
@@ -24,7 +25,7 @@ export interface FailoverSituation {
         guarded: boolean;
         /** The watchdog on the master freezes the app even if the peer does not. */
         watched?: boolean;
-        /** The master has stopped the app for the slave to take over. */
+        /** The master has stopped the app for the slave to take over. Without `guarded`, Docker was stopped. */
         released?: boolean;
         /** How long the master may run the app after a renewal. The record may have a shorter `after` by now. */
         termMs?: number;
@@ -78,7 +79,7 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
   if (lease === undefined)
     return refuse(`${master} has no lease, so it might not stop the app when it is cut off`);
   if (!lease.covers) return refuse(`the lease of ${master} does not cover the app`);
-  if (!lease.guarded)
+  if (!lease.guarded && !lease.released)
     return refuse(`the peer of ${master} was stopped deliberately, so the app may still be running there`);
   if (lease.isNew) return refuse(`the lease of ${master} is new and has not been renewed yet`);
   if (!lease.hasChanged)
@@ -111,7 +112,7 @@ export const doesMasterRespond = ({ state, reachedBy, lease }: FailoverSituation
 /** Returns the time from the master's last renewal until the slave may start the app. */
 export function failoverDelayMs(situation: FailoverSituation): number {
   const { after, lease } = situation;
-  if (lease?.released) return 0;
+  if (lease?.released) return lease.guarded ? 0 : Math.max(after, STOPPED_DOCKER_DELAY_MS);
   return Math.max(after, lease?.termMs ?? 0, doesMasterRespond(situation) ? BROKEN_MASTER_DELAY_MS : 0);
 }
 

@@ -82,7 +82,9 @@ export interface LeaseKeeper extends Pick<LeaseEnforcer, 'interruptionOf' | 'req
   forbids(app: string): boolean;
   /** Returns true while the app is frozen, and may still continue here. */
   isPaused(app: string): boolean;
-  handovers: Pick<Handovers, 'apps' | 'release' | 'end'> & {
+  handovers: Pick<Handovers, 'apps' | 'release' | 'releaseAtClose' | 'end'> & {
+    /** Freezes the app while `work` runs. That is not a handover yet, so the app then continues. */
+    whileFrozen(app: string, work: () => Promise<void>): Promise<void>;
     /**
      * Begins the app's handover, and tries once to stop it. Returns true if none of its processes runs,
      * and false if the call must be repeated.
@@ -129,7 +131,11 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   const moved = new Set<string>();
   const locating = new Set<string>();
   const errors = createLogFilter();
-  const handovers = createHandovers(previous?.handovers ?? []);
+  const handovers = createHandovers([]);
+  /** For each app that `whileFrozen` has frozen, since when. */
+  const frozenSince = new Map<string, number>();
+  /** When the last write of the file has finished. */
+  let persistedAt = time.now();
   const enforcer = createLeaseEnforcer(deps);
   const confirmations =
     confirm && createLeaseConfirmations({ confirm, time, logger }, isSameBoot ? previous?.confirmations : {});
@@ -138,6 +144,13 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   const isHeld = () => isUnrevoked() && time.now() - renewals.at < renewalGapMs(DEFAULT_LEASE_TERM_MS);
   const isHandedOver = (app: string) => handovers.killAt(app) !== undefined;
   const watchedApps = () => [...new Set([...coverage.apps.keys(), ...handovers.apps()])];
+
+  /** The slave may have taken the app over, also from an unguarded lease, so the app must be located. */
+  function inheritHandovers(apps: readonly string[]): void {
+    coverage.add({ apps: apps.filter((app) => !coverage.apps.has(app)) }, NEVER);
+    for (const app of apps) if (!isHandedOver(app)) handovers.begin(app, NEVER);
+  }
+  inheritHandovers(previous?.handovers ?? []);
 
   function deadlineOf(app: string): AppDeadline {
     const covered = coverage.apps.get(app);
@@ -148,6 +161,8 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     }
     const freezeAt = freezeTimeOf(covered);
     const killAt = Math.max(freezeAt, doubtedAt) + KILL_FROZEN_AFTER_MS;
+    const frozenAt = frozenSince.get(app);
+    if (frozenAt !== undefined) return { app, freezeAt: Math.min(freezeAt, frozenAt), killAt };
     return { app, freezeAt, killAt, ...(isHeld() && { validAt: covered.validAt }) };
   }
 
@@ -185,7 +200,26 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         watched: watchedApps().map(projectOf),
         renewedAt: Number.isFinite(renewals.at) && isUnrevoked() ? renewals.at : null,
       }),
-    );
+    ).then(() => {
+      persistedAt = time.now();
+    });
+
+  /**
+   * Stores a handover, so that the next peer does not run the app. A hanging disk can block the write for
+   * ever, but the stored lease has then expired after one term, which has the same effect.
+   */
+  async function persistHandover(app: string): Promise<void> {
+    const expiresAt = persistedAt + (coverage.apps.get(app)?.termMs ?? DEFAULT_LEASE_TERM_MS);
+    const stored = new AbortController();
+    await Promise.race([persist(true), time.sleep(Math.max(0, expiresAt - time.now()), stored.signal)]);
+    stored.abort();
+  }
+
+  async function whileFrozen(app: string, work: () => Promise<void>): Promise<void> {
+    frozenSince.set(app, time.now());
+    updateDeadlines();
+    await work().finally(() => frozenSince.delete(app));
+  }
 
   async function stopForHandover(app: string, through: 'docker' | 'watchdog'): Promise<boolean> {
     const isNew = !isHandedOver(app);
@@ -193,14 +227,15 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     handovers.begin(app, through === 'docker' ? orderedAt + HANDOVER_KILL_AFTER_MS : orderedAt);
     enforcer.requestRestart(app);
     updateDeadlines();
-    if (isNew) await persist(true);
+    if (isNew) await persistHandover(app);
     if (through === 'docker') return (await enforcer.stop([app], HANDOVER_GRACE_SECONDS)).length > 0;
     await time.sleep(WATCHDOG_SLACK_MS, signal);
     return (watchdog?.appliedAt() ?? 0) > orderedAt;
   }
 
   /** The handover's own steps stop an app that is handed over. */
-  const enforce = () => enforcer.enforce(updateDeadlines(), isHandedOver);
+  const enforce = () =>
+    enforcer.enforce(updateDeadlines(), (app) => isHandedOver(app) || frozenSince.has(app));
 
   /**
    * Returns the slaves whose confirmation could keep an app running. The slave of an app that has been
@@ -261,7 +296,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const isForeign = found !== undefined && !isOurs(found);
     // A renewal that got no response may have been applied late.
     if (lease?.guarded) coverage.add(lease, isForeign ? NEVER : renewals.at);
-    for (const app of Object.keys(lease?.released ?? {})) if (!isHandedOver(app)) handovers.begin(app, NEVER);
+    inheritHandovers(Object.keys(lease?.released ?? {}));
     if (lease?.incarnation === incarnation) counter = Math.max(counter, lease.counter);
     else if (lease) follows = lease.incarnation;
     if (isForeign && isUnrevoked()) {
@@ -345,7 +380,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       await persist(true);
     }
     counter += 1;
-    const { released, accepted } = handovers.nextLease();
+    const { released, accepted } = handovers.nextLease(guarded);
     const lease: Lease = {
       incarnation,
       counter,
@@ -471,7 +506,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     },
     interruptionOf: enforcer.interruptionOf,
     requestRestart: enforcer.requestRestart,
-    handovers: { ...handovers, stop: stopForHandover },
+    handovers: { ...handovers, stop: stopForHandover, whileFrozen },
     run: async () => {
       if (delayMs > 0) await time.sleep(delayMs, signal);
       const enforceLoop = () => poll(enforce, { intervalMs: LEASE_CHECK_INTERVAL_MS, clock: time }, signal);

@@ -85,6 +85,9 @@ export const WATCHDOG_SLACK_MS = 500;
  */
 export const BROKEN_MASTER_DELAY_MS = 25_000;
 
+/** The failover delay for the apps that were stopped with Docker. An upgrade of Docker needs less time. */
+export const STOPPED_DOCKER_DELAY_MS = 5 * 60_000;
+
 export const HANDOVER_GRACE_SECONDS = 2;
 
 /** In a handover, Docker has this long to stop an app gracefully before the watchdog kills it. */

@@ -21,7 +21,7 @@ const leaseSchema = z.looseObject({
   slaves: z.record(z.string(), z.string()).optional(),
   /** How long a renewal rules out the failover of an app, in milliseconds, if longer than the default. */
   terms: z.record(z.string(), z.number()).optional(),
-  /** False if the peer was stopped deliberately, so that its apps keep running unguarded. */
+  /** False if the peer was stopped deliberately, so that all but the `released` apps keep running unguarded. */
   guarded: z.boolean(),
   /** The incarnation that wrote the lease before this one. */
   follows: z.string().optional(),

@@ -79,6 +79,7 @@ export async function runPeer(
   return {
     stop: async () => {
       server.setServing(false);
+      for (const { beforeStop } of features) await beforeStop?.();
       await webUi.close();
       await server.stop();
       for (const { streams } of features) await streams?.close();

@@ -14,6 +14,7 @@ import * as faults from './node-loss/machine-faults.ts';
 
 const APP = 'surviving';
 const MAX_OUTAGE_MS = 60_000;
+const STOPPED_DOCKER_DELAY_MS = 5 * 60_000;
 const SIGKILL_MASK = 1n << 8n;
 const reader = useDeployment('miniflux', APP);
 let site: Browser;
@@ -181,4 +182,41 @@ it.each<[string, (node: NodeName) => Promise<unknown>]>([
   ['the peer keeps crashing', (node) => faults.crashPeerRepeatedly(node, 4)],
 ])('fails over if %s', async (title, fault) => {
   await expectFailover(title, fault);
+});
+
+/** Stops Docker after a write, and returns once status has announced the failover. */
+async function stopDockerAfterWrite(): Promise<{ master: NodeName; slave: NodeName }> {
+  const { master, slave } = await protect();
+  await reader.traffic.write();
+  await faults.stopDocker(master);
+  const { details } = await eventually(status, (reply) => JSON.stringify(reply).includes('failover-waiting'));
+  const message = `${APP} is down, because Docker was stopped on ${master}. It fails over to ${slave} 5 min after the stop.`;
+  expect(details).toContainEqual(expect.objectContaining({ reason: 'failover-waiting', message }));
+  return { master, slave };
+}
+
+it('starts the app on its master if a stopped Docker returns', async () => {
+  const { master } = await stopDockerAfterWrite();
+  await faults.repairMachine(master);
+  await eventually(read, () => true, 90_000);
+  expect(await record(APP)).toMatchObject({ master });
+});
+
+it('fails over with the last write 5 minutes after Docker was stopped', { timeout: 600_000 }, async () => {
+  const { master, slave } = await stopDockerAfterWrite();
+  const since = Date.now();
+  onTestFinished(async () => {
+    await faults.repairMachine(master);
+    await waitUntilCleared(master);
+  }, 240_000);
+  await eventually(
+    () => records(slave),
+    (all) => all.get(APP)?.master === slave,
+    STOPPED_DOCKER_DELAY_MS + MAX_OUTAGE_MS,
+    2_000,
+  );
+  // `stopDocker` returns only some time after the peer has stopped.
+  expect(Date.now() - since).toBeGreaterThan(STOPPED_DOCKER_DELAY_MS - 30_000);
+  await eventually(read, () => true);
+  expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
 });

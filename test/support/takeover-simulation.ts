@@ -37,6 +37,7 @@ const silentLogger = { info: () => undefined, warn: () => undefined, error: () =
  * - `island`: the master and its first slave reach only each other.
  * - `new-slave`: the third node becomes the slave.
  * - `docker`: Docker on the master starts and stops nothing.
+ * - `docker-stop`: Docker on the master is stopped on purpose, and with it the app and the peer.
  * - `handover`: the master has a fault for which it hands the app over.
  * - `manual`: an operator keeps trying to fail over to the third node.
  * - `pause`: the master's machine does nothing and responds to nothing, while its clock advances.
@@ -57,6 +58,7 @@ export interface SimulatedFault {
     | 'new-slave'
     | 'manual'
     | 'docker'
+    | 'docker-stop'
     | 'handover'
     | 'pause'
     | 'stall'
@@ -147,6 +149,8 @@ export async function simulateTakeover(
   let boot = 1;
   let stored: StoredLease | null = null;
   let keeper: LeaseKeeper | undefined;
+  /** The peer that is stopping with Docker. It runs no other handover. */
+  let releasingKeeper: LeaseKeeper | undefined;
   const never = new AbortController().signal;
 
   // The master's containers. A frozen or paused app is not in `running`.
@@ -336,6 +340,7 @@ export async function simulateTakeover(
     /** Follows the steps of handlers/failover/handover.ts. */
     async function handOver(): Promise<void> {
       const { handovers } = instance;
+      const isStopped = () => keeper !== instance || releasingKeeper === instance;
       const isPending = () => hasFault(MASTER, 'handover') && record.master === MASTER && !isStopped();
       const pause = () => peerTime.sleep(500, never);
       for (await time.sleep(recordsLoadedAt - time.now(), never); !isStopped(); await pause()) {
@@ -345,13 +350,13 @@ export async function simulateTakeover(
         if (isPending()) handovers.release(APP, 'it is broken');
         while (isPending()) await pause();
         while (!isStopped() && !(await handovers.stop(APP, 'docker'))) await pause();
-        handovers.end(APP);
+        if (!isStopped()) handovers.end(APP);
         while (!isStopped() && handovers.apps().length > 0) await pause();
       }
     }
 
     async function startApp(_app: string, signal: AbortSignal): Promise<boolean> {
-      if (hasFault(MASTER, 'docker')) return false;
+      if (hasFault(MASTER, 'docker', 'docker-stop')) return false;
       if (hasContainers) return true;
       if (isCut(MASTER)() || consul.isLocked() || instance.forbids(APP)) return false;
       if (starting !== undefined) return false;
@@ -375,6 +380,24 @@ export async function simulateTakeover(
 
   function stopPeer(): void {
     keeper = undefined;
+  }
+
+  /** Follows the steps of node/lifecycle and handlers/failover/docker-stop.ts. */
+  async function stopDocker(until: number): Promise<void> {
+    const instance = keeper;
+    releasingKeeper = instance;
+    stopOnMaster();
+    if (hasWatchdog && record.master === MASTER && (await instance?.handovers.stop(APP, 'docker')))
+      instance?.handovers.releaseAtClose(APP, 'Docker was stopped');
+    await time.sleep(between(0, 3_000), never);
+    await instance?.close();
+    if (keeper === instance) stopPeer();
+    await time.sleep(Math.max(0, until - time.now()), never);
+    if (keeper !== undefined || hasFault(MASTER, 'machine')) return;
+    // Docker starts a container with `restart: always` before the peer runs.
+    hasContainers ||= hasWatchdog && random() < 0.5;
+    applyDeadline();
+    startPeer();
   }
 
   // The slave, and a third node that may become the slave.
@@ -408,7 +431,8 @@ export async function simulateTakeover(
     const observer = observerOf(node);
     // A node that is cut off itself sees the other nodes as failed.
     if (!isCut(MASTER)() && !isCut(node)()) last.alive = time.now();
-    if (isLinked(node, MASTER) && !hasFault(MASTER, 'peer', 'stop', 'stall')) last.reached = time.now();
+    if (isLinked(node, MASTER) && !hasFault(MASTER, 'peer', 'stop', 'docker-stop', 'stall'))
+      last.reached = time.now();
     const isAlive = time.now() - last.alive < consulLag;
     const isReached = time.now() - last.reached < gossipLag;
     if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_DETECTION_LAG_MS);
@@ -543,6 +567,7 @@ export async function simulateTakeover(
       time.at(at, stopPeer);
       time.at(recoveredAt, () => keeper ?? (hasFault(MASTER, 'machine') ? undefined : startPeer()));
     }
+    if (kind === 'docker-stop') time.at(at, () => void stopDocker(recoveredAt));
     if (kind === 'stop') {
       time.at(at, () => {
         const instance = keeper;

@@ -17,6 +17,7 @@ import type { Core, Feature } from '../feature.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
+import { releaseStoppedApps } from './docker-stop.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
 import { handoverProblemSource, isStoreFull } from './handover-readiness.ts';
 import { pausedAppProblems, reportInterruptions } from './interruptions.ts';
@@ -64,6 +65,8 @@ export function failoverFeature(
   };
   let fault: NodeFault | undefined;
   const unsent = new Set<string>();
+  const dockerStopping = new AbortController();
+  const isDockerStopped = () => lease.watchdog.dockerState() === 'stopped';
   function publishFault(): void {
     // A full store is already in the node's load, and must not make the node unreachable.
     if (fault === undefined || fault.part === 'space') gossip.publish('fault', new Map());
@@ -148,7 +151,6 @@ export function failoverFeature(
           if (!fault) unsent.clear();
           publishFault();
         };
-        const isDockerStopped = () => lease.watchdog.dockerState() === 'stopped';
         const ownLoad = () => {
           const state = gossip.states().get(engine.node);
           return state && publishedFactsOf(state).load;
@@ -159,7 +161,7 @@ export function failoverFeature(
       },
       handovers: async (signal) => {
         await proxies.waitForView(signal);
-        await runHandovers(handoverDeps, signal);
+        await runHandovers(handoverDeps, AbortSignal.any([signal, dockerStopping.signal]));
       },
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);
@@ -174,6 +176,11 @@ export function failoverFeature(
         reportInterruptions({ ...engine, gossip, interruptions: lease.interruptions }, signal),
       'presence of nodes': (signal) =>
         poll(() => presence.observe(performance.now()), { intervalMs: OBSERVE_INTERVAL_MS }, signal),
+    },
+    beforeStop: async () => {
+      if (!isDockerStopped()) return;
+      dockerStopping.abort();
+      await releaseStoppedApps({ ...handoverDeps, docker });
     },
     periodicChecks: [...watchdogChecks, rebuilds.check],
     problems: (cluster) => [

@@ -4,12 +4,14 @@ import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import { currentReportOf, nodeReportOf } from '../../cluster/node-reports.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import { failoverDelayMs } from '../../lease/decision.ts';
 import { leaseReleases } from '../../lease/value.ts';
+import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { MIN_FREE_DISK_BYTES } from '../../placement/candidates.ts';
 import type { ProblemSource } from '../feature.ts';
 import type { NodeFault } from './node-fault.ts';
-import { failoverObstacleOf } from './readiness.ts';
+import { failoverObstacleOf, failoverSituationOf } from './readiness.ts';
 
 /** A database fails before the last byte is used: PostgreSQL allocates its log 16 MiB at a time. */
 const FULL_BELOW_BYTES = 32 * 1024 ** 2;
@@ -90,6 +92,22 @@ function waitingProblems(memory: Memory, app: NamedRecord, nodes: readonly NodeS
   return [statusProblem('failover-waiting', { app: name, node: master, message, fix })];
 }
 
+/** Returns a problem while the slave waits whether the master's Docker starts again. */
+function dockerStopProblems(memory: Memory, app: NamedRecord): Problem[] {
+  const { master, slave } = app.record;
+  const lease = memory.lease(master)?.lease;
+  if (!lease || lease.guarded || !leaseReleases(lease, app.name)) return [];
+  const situation = failoverSituationOf(memory, app, Date.now());
+  // An obstacle has its own problem.
+  if (situation === undefined || failoverObstacleOf(memory, app) !== undefined) return [];
+  const delay = formatDuration(failoverDelayMs(situation));
+  const message = `${app.name} is down, because Docker was stopped on ${master}. It fails over to ${slave} ${delay} after the stop.`;
+  const fix = `Run \`systemctl start docker\` on ${master}, or \`covey failover now ${app.name}\`.`;
+  return [statusProblem('failover-waiting', { app: app.name, node: master, message, fix })];
+}
+
 export const handoverProblemSource: ProblemSource = ({ memory, apps, nodes }) => [
-  ifAvailable(() => apps.flatMap((app) => waitingProblems(memory, app, nodes))) ?? [],
+  ifAvailable(() =>
+    apps.flatMap((app) => [...waitingProblems(memory, app, nodes), ...dockerStopProblems(memory, app)]),
+  ) ?? [],
 ];

@@ -6,6 +6,7 @@ import type { LeaseKeeper } from '../../lease/keeper.ts';
 import { type Clock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { pollFor } from '../../lib/retry.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import type { VolumesFeature } from '../volumes/index.ts';
 import { handoverObstacleOf, isAffectedBy } from './handover-readiness.ts';
@@ -20,7 +21,10 @@ const LAST_STATE_TIMEOUT_MS = 20_000;
 /** A hanging store is detected late, and its files are often unreadable too. */
 const HANGING_LAST_STATE_TIMEOUT_MS = 10_000;
 
-/** If Docker responds this soon after the apps have stopped, they had overloaded it. They then stay. */
+/**
+ * If Docker responds this soon after the apps were frozen, or else after a kill has freed their memory, they
+ * had overloaded it. They then stay.
+ */
 const DOCKER_RECOVERY_MS = 4_000;
 
 export interface HandoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
@@ -36,16 +40,37 @@ export interface HandoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   logger: Pick<Logger, 'warn' | 'error'>;
 }
 
+export function leasedRecordsOf(node: string, memory: HandoverDeps['memory']): readonly RecordedApp[] {
+  const names = leasedAppsOf(node, memory.view()) ?? [];
+  return recordedAppsIn(memory.view()).filter(({ name }) => names.includes(name));
+}
+
+/** Returns whether the slave has received the last state. */
+export async function trySendLastState(
+  { sendLastState, logger }: Pick<HandoverDeps, 'sendLastState' | 'logger'>,
+  app: RecordedApp,
+  options: { isStoreHanging: boolean },
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    // A call that hangs in the kernel ignores its signal.
+    await unlessAborted(sendLastState(app, signal, options), signal);
+    return true;
+  } catch (thrown) {
+    logger.error(
+      { app: app.name },
+      `Cannot send the app's last state, so its slave takes over from the previous replica: ${asCoveyError(thrown).message}`,
+    );
+    return false;
+  }
+}
+
 /** Hands this master's apps over to their slaves while it has a fault. Runs until the signal aborts. */
 export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Promise<void> {
   const { node, memory, handovers, time, logger } = deps;
   const running = new Map<string, Promise<void>>();
   const pause = () => time.sleep(CHECK_INTERVAL_MS, signal);
-
-  function leasedApps(): readonly RecordedApp[] {
-    const names = leasedAppsOf(node, memory.view()) ?? [];
-    return recordedAppsIn(memory.view()).filter(({ name }) => names.includes(name));
-  }
+  const leasedApps = () => leasedRecordsOf(node, memory);
 
   /** An app that its slave would not take over keeps running here, as well as it can. */
   function isReady(app: RecordedApp, fault: NodeFault): boolean {
@@ -71,24 +96,26 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
   const stop = async (app: string) =>
     (await stopThroughDocker(app)) || (await handovers.stop(app, 'watchdog'));
 
-  /** Returns whether the slave has received the last state. */
   async function sendLastState(app: RecordedApp): Promise<boolean> {
     const isStoreHanging = deps.fault()?.isStoreHanging ?? false;
     const timeoutMs = isStoreHanging ? HANGING_LAST_STATE_TIMEOUT_MS : LAST_STATE_TIMEOUT_MS;
     const deadline = startDeadline(time, timeoutMs, signal);
-    try {
-      // A call that hangs in the kernel ignores its signal.
-      await unlessAborted(deps.sendLastState(app, deadline.signal, { isStoreHanging }), deadline.signal);
-      return true;
-    } catch (thrown) {
-      logger.error(
-        { app: app.name },
-        `Cannot send the app's last state, so its slave takes over from the previous replica: ${asCoveyError(thrown).message}`,
-      );
-      return false;
-    } finally {
-      deadline.done();
+    return await trySendLastState(deps, app, { isStoreHanging }, deadline.signal).finally(deadline.done);
+  }
+
+  async function waitForDocker(): Promise<void> {
+    const options = { intervalMs: CHECK_INTERVAL_MS, timeoutMs: DOCKER_RECOVERY_MS, clock: time };
+    await pollFor(() => deps.fault()?.part !== 'docker' || undefined, options, signal);
+  }
+
+  async function handOver(name: string): Promise<void> {
+    const isNew = !handovers.apps().includes(name);
+    if (isNew && deps.fault()?.part === 'docker') {
+      await handovers.whileFrozen(name, waitForDocker);
+      if (deps.fault()?.part !== 'docker') return;
     }
+    await release(name);
+    await end(name);
   }
 
   /** Returns when the fault has ended, or the app has another master. */
@@ -96,10 +123,9 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
     const pendingApp = () =>
       signal.aborted || !deps.fault() ? undefined : leasedApps().find((app) => app.name === name);
     while (pendingApp() && !(await stop(name))) await pause();
-    const recovery = time.sleep(deps.fault()?.part === 'docker' ? DOCKER_RECOVERY_MS : 0, signal);
     const app = pendingApp();
     if (app === undefined) return;
-    const [isSent] = await Promise.all([sendLastState(app), recovery]);
+    const [isSent] = await Promise.all([sendLastState(app), waitForDocker()]);
     const cause = pendingApp() && deps.fault()?.cause;
     if (cause === undefined) return;
     if (!isSent) deps.onUnsentState(name);
@@ -123,10 +149,9 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
     // The previous peer may have begun handovers.
     for (const name of [...(ready ?? []).map((app) => app.name), ...handovers.apps()]) {
       if (running.has(name)) continue;
-      const handover = release(name).then(() => end(name));
       running.set(
         name,
-        handover.finally(() => running.delete(name)),
+        handOver(name).finally(() => running.delete(name)),
       );
     }
     await pause();

@@ -51,6 +51,17 @@ while [ -e "/proc/$pid" ]; do sleep 0.2; done
 until docker version > /dev/null 2>&1; do sleep 0.5; done`,
   );
 
+/** Stops Docker as systemd does. `repairMachine` starts it again. */
+export const stopDocker = (node: string) =>
+  shell(
+    node,
+    `pid=${DOCKERD}
+touch ${ENGINE_OFF}
+MAINPID=$pid covey-lifecycle docker-stop
+kill -TERM "$pid"
+while [ -e "/proc/$pid" ]; do sleep 0.2; done`,
+  );
+
 /** Kills the peer. Docker does not restart it. */
 export const killPeer = (node: string) =>
   shell(node, `${NO_RESTART}; pid=${PEER_INIT}; [ "$pid" != 0 ]; kill -KILL "$pid"`);
@@ -160,6 +171,7 @@ ${RESUME_STORE}
 rm -rf ${STORE_FILLER}
 [ ! -e ${STORE}/scratch ] || btrfs subvolume delete ${STORE}/scratch
 until docker version > /dev/null 2>&1; do sleep 0.5; done
+covey-lifecycle docker-start
 for name in covey-consul covey-haproxy covey-peer; do
   # Unlike a start, a restart also ends Docker's delay after repeated crashes.
   [ "$(docker inspect --format '{{.State.Status}}' $name)" = running ] || docker restart $name

@@ -47,6 +47,7 @@ describe('the slave takes over', () => {
 
 describe('from a master that still responds, the slave takes over', () => {
   const alive = { ...lost, state: 'alive', reachedBy: ['node3'] } as const;
+  const stopped = { ...lease, guarded: false, released: true };
   const watched = { ...lease, watched: true, seenAfter: 20_000, silentFor: 21_000 };
 
   it.each<[string, Partial<FailoverSituation>, string]>([
@@ -55,6 +56,18 @@ describe('from a master that still responds, the slave takes over', () => {
       'once the master has released the app',
       { lease: { ...lease, released: true, silentFor: 0 } },
       'take over',
+    ],
+    ['5 minutes after Docker was stopped', { lease: { ...stopped, silentFor: 296_000 } }, 'take over'],
+    ['not while a stopped Docker may return', { lease: { ...stopped, silentFor: 295_999 } }, 'wait'],
+    [
+      'not before a delay that is longer than that',
+      { lease: { ...stopped, silentFor: 300_000 }, after: 600_000 },
+      'wait',
+    ],
+    [
+      'not if the stop may be from a backup',
+      { lease: { ...stopped, silentFor: 300_000, hasChanged: false } },
+      'refuse',
     ],
     ['not while the master may recover', { lease: { ...watched, silentFor: 20_999 } }, 'wait'],
     ['not before a longer delay of the app', { lease: watched, after: 60_000 }, 'wait'],

@@ -521,3 +521,49 @@ describe('a peer that shuts down', () => {
     expect(stored?.guarded).toBe(true);
   });
 });
+
+describe('a handover', () => {
+  it('stops the app although the disk hangs, once the stored lease has expired', async () => {
+    running.add('a');
+    const hangsAt = 5_000;
+    const set = async (value: StoredLease | null) => {
+      if (time.now() >= hangsAt) await new Promise(() => undefined);
+      stored = value;
+    };
+    const keeper = startPeer(['a'], 'boot 1', { file: { value: () => stored, set } });
+    await time.runTo(6_000);
+    const stoppedAt = keeper.handovers.stop('a', 'docker').then(time.now);
+    await time.runTo(30_000);
+    expect(await Promise.race([stoppedAt, 'never'])).toBeGreaterThanOrEqual(14_000);
+  });
+
+  it('can freeze the app first, which then continues without a restart', async () => {
+    running.add('a');
+    const keeper = startPeer(['a']);
+    await time.runTo(5_000);
+    void keeper.handovers.whileFrozen('a', () => time.sleep(4_000, new AbortController().signal));
+    await time.runTo(20_000);
+    expect(actions).toEqual(['5 freeze a', '9 thaw a']);
+  });
+
+  it('that the previous peer has left in an unguarded lease forbids the app until it is located', async () => {
+    const first = startPeer(['a']);
+    await time.runTo(5_000);
+    void first.handovers.stop('a', 'docker');
+    first.handovers.releaseAtClose('a', 'Docker was stopped');
+    await time.runTo(8_000);
+    expect(lease()?.released).toBeUndefined();
+    void first.close();
+    await time.runTo(20_000);
+    expect(lease()).toMatchObject({ guarded: false, released: { a: 'Docker was stopped' } });
+    locations.set('a', 'undecided');
+    const second = startPeer(['a']);
+    await time.runTo(22_000);
+    second.handovers.end('a');
+    await time.runTo(30_000);
+    expect(second.forbids('a')).toBe(true);
+    locations.clear();
+    await time.runTo(35_000);
+    expect(second.forbids('a')).toBe(false);
+  });
+});

@@ -99,6 +99,27 @@ function slowMachineScenario(seed: number): SimulatedFault[] {
   });
 }
 
+/** Returns a stop of Docker that ends at about the time of the failover, with other faults at both ends. */
+function dockerStopScenario(seed: number): SimulatedFault[] {
+  const random = seededRandom(seed * 32_452_843);
+  const between = (min: number, max: number) => min + random() * (max - min);
+  const kinds = ['partition', 'consul', 'slow', 'island', 'pause', 'backup'] as const;
+  const stop = faultAt('docker-stop', 20_000, { for: between(290_000, 312_000) });
+  const around = (at: number): SimulatedFault => ({
+    kind: kinds[Math.floor(random() * kinds.length)] ?? 'partition',
+    node: random() < 0.7 ? 'node1' : 'node2',
+    at: at + between(-4_000, 6_000),
+    for: between(500, 15_000),
+  });
+  const returnsAt = stop.at + stop.for;
+  const others = [
+    around(stop.at),
+    around(returnsAt),
+    faultAt('peer', returnsAt + between(0, 4_000), { for: 1_500 }),
+  ];
+  return [stop, ...others.filter(() => random() < 0.5)];
+}
+
 /** One third of the runs begin with a longer failover delay. */
 const slowMachineOptions = (seed: number) => ({
   hasWatchdog: true,
@@ -161,6 +182,20 @@ describe('two nodes never run the app at the same time', () => {
     }
     expect(takeovers).toBeGreaterThan(RUNS / 10);
     expect(thaws).toBeGreaterThan(RUNS / 10);
+  });
+
+  it('if a stopped Docker returns during the failover', { timeout: TIMEOUT_MS }, async () => {
+    const runs = Math.ceil(RUNS / 5);
+    let takeovers = 0;
+    for (const seed of seeds(runs)) {
+      const faults = dockerStopScenario(seed);
+      const result = await simulateTakeover(seed, faults, 390_000, { hasWatchdog: true });
+      if (result.takenOverAt !== undefined) takeovers += 1;
+      expect(result.twoWritersAt, `seed ${seed}: ${JSON.stringify(faults)}`).toBeUndefined();
+      expect(result.running, `seed ${seed}: ${JSON.stringify(faults)}`).toHaveLength(1);
+    }
+    expect(takeovers).toBeGreaterThan(runs / 5);
+    expect(takeovers).toBeLessThan(runs);
   });
 
   it('if the watchdog dies while the master is cut off', { timeout: TIMEOUT_MS }, async () => {
@@ -277,6 +312,20 @@ describe('with a watchdog', () => {
       expect(result, `seed ${seed}`).toMatchObject({ twoWritersAt: undefined, running: ['node2'] });
       expect(result.takenOverAt, `seed ${seed}`).toBeLessThan(20_000 + withinMs);
     }
+  });
+
+  it('the slave takes over 5 minutes after Docker was stopped', async () => {
+    const result = await simulateTakeover(1, [faultAt('docker-stop', 20_000)], 340_000, options);
+    expect(result).toMatchObject({ twoWritersAt: undefined, running: ['node2'] });
+    expect(result.takenOverAt).toBeGreaterThan(320_000);
+  });
+
+  it.each<[string, SimulatedFault]>([
+    ['Docker returns after 4 minutes', faultAt('docker-stop', 20_000, { for: 240_000 })],
+    ['only the peer is stopped, for more than 5 minutes', faultAt('stop', 20_000)],
+  ])('the app stays on its master if %s', async (_label, fault) => {
+    const result = await simulateTakeover(1, [fault], 360_000, options);
+    expect(result).toMatchObject({ takenOverAt: undefined, running: ['node1'] });
   });
 
   it.each<[string, SimulatedFault[], number]>([

@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { projectOf } from '../../../../src/app/identity.ts';
+import { releaseStoppedApps } from '../../../../src/handlers/failover/docker-stop.ts';
 import { runHandovers } from '../../../../src/handlers/failover/handover.ts';
 import type { NodeFault } from '../../../../src/handlers/failover/node-fault.ts';
 import { createHandovers, type Handovers } from '../../../../src/lease/handovers.ts';
@@ -51,7 +53,7 @@ beforeEach(() => {
 });
 afterEach(() => stopping.abort());
 
-function start(state: MemoryState = {}, { inherited = [] as string[], canSend = true } = {}) {
+function createDeps(state: MemoryState = {}, { inherited = [] as string[], canSend = true } = {}) {
   const memory = mutableMemory({ ...ready, ...state });
   const note = (call: string) => calls.push(`${Math.floor(time.now() / 1_000)} ${call}`);
   handovers = createHandovers(inherited);
@@ -76,8 +78,17 @@ function start(state: MemoryState = {}, { inherited = [] as string[], canSend = 
     time,
     logger,
   };
-  void runHandovers({ ...deps, handovers: { ...handovers, stop } }, stopping.signal);
-  return memory;
+  const whileFrozen = async (_app: string, work: () => Promise<void>) => {
+    note('freeze');
+    await work();
+  };
+  return { ...deps, handovers: { ...handovers, stop, whileFrozen } };
+}
+
+function start(...options: Parameters<typeof createDeps>) {
+  const deps = createDeps(...options);
+  void runHandovers(deps, stopping.signal);
+  return deps.memory;
 }
 
 const released = () => handovers.nextLease().released;
@@ -94,10 +105,20 @@ it.each([true, false])(
   },
 );
 
+it('does not stop an app if Docker responds once the app is frozen', async () => {
+  fault = DOCKER;
+  start();
+  await time.runTo(3_000);
+  fault = undefined;
+  await time.runTo(60_000);
+  expect(calls).toEqual(['0 freeze']);
+  expect(handovers.apps()).toEqual([]);
+});
+
 it('does not release an app if Docker responds once the app has stopped', async () => {
   fault = DOCKER;
   start({}, { canSend: false });
-  await time.runTo(3_000);
+  await time.runTo(7_000);
   expect(released()).toEqual({});
   fault = undefined;
   await time.runTo(10_000);
@@ -111,7 +132,7 @@ it('does not release an app if Docker responds once the app has stopped', async 
 it('forbids an app that has failed over until Docker has confirmed its stop', async () => {
   fault = DOCKER;
   const memory = start();
-  await time.runTo(5_000);
+  await time.runTo(9_000);
   expect(released()).toEqual({ a: DOCKER.cause });
   memory.becomes({ ...ready, records: { a: record('node2', 'node3') } });
   await time.runTo(60_000);
@@ -195,6 +216,40 @@ describe('a full store', () => {
     expect(calls).toEqual([]);
     expect(await waiting(memory)).toMatchObject([
       { app: 'a', node: 'node1', message: expect.stringContaining(`the volume store is full: ${reason}`) },
+    ]);
+  });
+});
+
+describe('a peer that stops with Docker', () => {
+  async function stopPeer(runningApps: string[], state: MemoryState = {}): Promise<void> {
+    fault = undefined;
+    const activeContainers = async () => runningApps.map((app) => ({ id: app, project: projectOf(app) }));
+    await releaseStoppedApps({ ...createDeps(state), docker: { activeContainers } });
+  }
+
+  it('sends the last state of a stopped app, and releases it only in its last lease', async () => {
+    await stopPeer([]);
+    expect(calls).toEqual(['0 stop', '0 send']);
+    expect(released()).toEqual({});
+    expect(handovers.nextLease(false).released).toEqual({ a: 'Docker was stopped' });
+  });
+
+  it.each<[string, string[], MemoryState]>([
+    ['still runs', ['a'], {}],
+    ['has no watchdog', [], { leases: leaseOf(false) }],
+  ])('neither stops nor releases an app that %s', async (_label, runningApps, state) => {
+    await stopPeer(runningApps, state);
+    expect(calls).toEqual([]);
+    expect(handovers.nextLease(false).released).toEqual({});
+  });
+
+  it('has status announce the failover, and no obstacle', async () => {
+    const { node1 } = leaseOf(true);
+    const lease = { ...node1.lease, guarded: false, released: { a: 'Docker was stopped' } };
+    const { memory } = createDeps({ leases: { node1: { ...node1, lease } } });
+    const { details = [] } = await statusFrom(memory, 'node3');
+    expect(details.filter(({ kind }) => kind === 'failover').map(({ message }) => message)).toEqual([
+      'a is down, because Docker was stopped on node1. It fails over to node2 5 min after the stop.',
     ]);
   });
 });
