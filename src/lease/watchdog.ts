@@ -7,7 +7,7 @@
 //   alive            by the watchdog: when it last applied the deadlines
 //   frozen.ID        by the watchdog, or the peer in its place: the container is frozen for the lease
 //   killed.PROJECT   by the watchdog: when it will have killed the app's containers
-//   docker           by node/lifecycle: `stopped` or `crashed`, until Docker has started again
+//   docker           by node/lifecycle: `stopped`, `shutdown` or `crashed`, until Docker has started again
 //   starting         by the peer: it has just started, so the next peer can tell that it crashed early
 //
 // The calls are synchronous, because a hanging disk can block all of Node's I/O threads.

@@ -187,6 +187,7 @@ it.each<[string, (node: NodeName) => Promise<unknown>]>([
 /** Stops Docker after a write, and returns once status has announced the failover. */
 async function stopDockerAfterWrite(): Promise<{ master: NodeName; slave: NodeName }> {
   const { master, slave } = await protect();
+  onTestFinished(() => faults.repairMachine(master), 240_000);
   await reader.traffic.write();
   await faults.stopDocker(master);
   const { details } = await eventually(status, (reply) => JSON.stringify(reply).includes('failover-waiting'));
@@ -205,10 +206,6 @@ it('starts the app on its master if a stopped Docker returns', async () => {
 it('fails over with the last write 5 minutes after Docker was stopped', { timeout: 600_000 }, async () => {
   const { master, slave } = await stopDockerAfterWrite();
   const since = Date.now();
-  onTestFinished(async () => {
-    await faults.repairMachine(master);
-    await waitUntilCleared(master);
-  }, 240_000);
   await eventually(
     () => records(slave),
     (all) => all.get(APP)?.master === slave,
@@ -219,4 +216,6 @@ it('fails over with the last write 5 minutes after Docker was stopped', { timeou
   expect(Date.now() - since).toBeGreaterThan(STOPPED_DOCKER_DELAY_MS - 30_000);
   await eventually(read, () => true);
   expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
+  await faults.repairMachine(master);
+  await waitUntilCleared(master);
 });
