@@ -4,8 +4,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { identify } from '../../src/app/identity.ts';
 import { records } from './consul-keys.ts';
-import { arm } from './fault-injection.ts';
-import type { StepName } from './moves.ts';
 import type { Roles } from './placement.ts';
 import {
   covey,
@@ -133,19 +131,6 @@ export async function runOperation(
  */
 export const repeatable = (work: FleetOperation): FleetOperation =>
   work.argv[0] === 'move' ? { ...work, argv: moveArgs(work.member.app, work.roles) } : work;
-
-/**
- * Arms a step's fault point on the operation's coordinator. It triggers for whichever app reaches
- * it first.
- */
-export async function armStep(
-  { roles }: FleetOperation,
-  step: StepName,
-  mode: 'wait' | 'fail',
-): Promise<void> {
-  const [kind, role] = step.split('@') as [string, keyof Roles];
-  await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
-}
 
 const historySchema = z.object({
   operations: z.array(

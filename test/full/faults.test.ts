@@ -8,9 +8,8 @@ import * as lab from '../../lab/lab.ts';
 import { limited } from '../../lab/run.ts';
 import { readIfExists } from '../../src/lib/files.ts';
 import type { Problem } from '../../src/lib/problem.ts';
-import { disarm } from '../e2e/fault-injection.ts';
+import { arm, disarm } from '../e2e/fault-injection.ts';
 import {
-  armStep,
   createFleetApp,
   createOperation,
   doneSince,
@@ -21,7 +20,7 @@ import {
   repeatable,
   runOperation,
 } from '../e2e/fleet.ts';
-import { STEPS, waitUntilIdle } from '../e2e/moves.ts';
+import { STEPS, type StepName, waitUntilIdle } from '../e2e/moves.ts';
 import { expectAllRoles, type Roles } from '../e2e/placement.ts';
 import { STRIKES, type Strike, type StrikeName } from '../e2e/strikes.ts';
 import { covey, destroy, eventually, NODES, type NodeName, runOn } from '../e2e/support.ts';
@@ -165,6 +164,15 @@ async function waitUntilHealthy(): Promise<void> {
     LONG_TIMEOUT_MS,
     2_000,
   );
+}
+
+/**
+ * Arms a step's fault point on the operation's coordinator. It triggers for whichever app reaches
+ * it first.
+ */
+async function armStep({ roles }: FleetOperation, step: StepName, mode: 'wait' | 'fail'): Promise<void> {
+  const [kind, role] = step.split('@') as [string, keyof Roles];
+  await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
 }
 
 /**
