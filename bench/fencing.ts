@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import * as lab from '../lab/lab.ts';
 import { images } from '../lab/settings.ts';
+import { DEFAULT_LEASE_TERM_MS, freezeDelayMs } from '../src/lease/timing.ts';
 import { NODES } from './cutover/app.ts';
 import { execOn } from './cutover/commands.ts';
 import { seconds, verdict } from './cutover/table.ts';
@@ -18,7 +19,7 @@ const counts = z.array(z.coerce.number().int().min(1).max(500)).parse(values.con
 const NODE = 'node1';
 const PROJECT = 'benchfencing';
 /** The time between the freeze and the earliest failover. */
-const MARGIN_MS = 2_000;
+const MARGIN_MS = DEFAULT_LEASE_TERM_MS - freezeDelayMs(DEFAULT_LEASE_TERM_MS);
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const signal = stopSignal();
