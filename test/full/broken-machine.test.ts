@@ -4,34 +4,26 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sleep } from '../../src/lib/sleep.ts';
 import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
 import { records } from '../e2e/consul-keys.ts';
-import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
+import { covey, eventually, must, type NodeName, record } from '../e2e/support.ts';
 import { fetchPage } from '../e2e/up/laptop.ts';
 import { type Browser, bodyOf, browser } from '../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
 import { failuresDuring } from '../real-apps/traffic.ts';
+import { LIST_UNFROZEN_POSTGRES } from '../support/unfrozen-processes.ts';
 import * as faults from './node-loss/machine-faults.ts';
 
 const APP = 'surviving';
 const MAX_OUTAGE_MS = 60_000;
 const STOPPED_DOCKER_DELAY_MS = 5 * 60_000;
-const SIGKILL_MASK = 1n << 8n;
+/** A slave takes over from a machine that still responds after 25 s without a renewal. */
+const LONG_STALL_MS = 19_000;
 const reader = useDeployment('miniflux', APP);
 let site: Browser;
 
 const shell = (node: NodeName, script: string) => must(node, 'sh', '-c', script);
 const status = async () => JSON.parse((await covey('node3', 'status', '--json')).stdout);
-/** A killed process may still hang in the kernel, with SIGKILL pending. It never runs again. */
-async function runsDatabase(node: NodeName): Promise<boolean> {
-  const { stdout } = await runOn(node, [
-    'sh',
-    '-c',
-    'for pid in $(pgrep -x postgres); do cat /proc/$pid/status; done',
-  ]);
-  const pending = [...stdout.matchAll(/^ShdPnd:\s*(\w+)/gm)].map(([, mask]) => BigInt(`0x${mask}`));
-  return pending.some((signals) => (signals & SIGKILL_MASK) === 0n);
-}
-
+const runsDatabase = async (node: NodeName) => (await shell(node, LIST_UNFROZEN_POSTGRES)) !== '';
 /** This queries the database, and needs no session, which a failover may lose. */
 const read = async () =>
   bodyOf(await site.ask('node3', '/healthcheck', { signal: AbortSignal.timeout(3_000) }));
@@ -91,22 +83,20 @@ it('only delays requests if the peer comes back while the app is frozen', async 
   expect(await reader.containers()).toEqual(before);
 });
 
-it('restarts the app on its master if a stalled peer continues after the watchdog has killed it', async () => {
+it('only delays requests if the peer stalls until shortly before a failover', async () => {
   const { master } = await protect();
-  await faults.hangPeer(master);
-  try {
-    await eventually(
-      () => runsDatabase(master),
-      (runs) => !runs,
-    );
-  } finally {
-    await faults.resumeProcesses(master);
-  }
-  await eventually(
-    () => covey('node3', 'history', APP),
-    ({ stdout }) => stdout.includes('lease expired'),
-  );
-  await eventually(read, () => true);
+  const before = await reader.containers();
+  await reader.expectNoFailedRequest('a stall of the peer', async () => {
+    await faults.hangPeer(master);
+    try {
+      await sleep(LONG_STALL_MS); // The duration of the stall is the subject of the test.
+      expect(await runsDatabase(master)).toBe(false);
+    } finally {
+      await faults.resumeProcesses(master);
+    }
+    await waitUntilHealthy(master);
+  });
+  expect(await reader.containers()).toEqual(before);
   expect(await record(APP)).toMatchObject({ master });
 });
 

@@ -11,6 +11,7 @@ import { browser } from '../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { failoverProblems } from '../real-apps/life-cycle.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
+import { LIST_UNFROZEN_POSTGRES } from '../support/unfrozen-processes.ts';
 
 const APP = 'outlasting';
 const OUTAGE_MS = Number(process.env.COVEY_OUTAGE_SECONDS ?? 20) * 1_000;
@@ -125,12 +126,16 @@ it("restarts a crashed database without a majority, also after a restart of the 
   await expectRestartAfterCrash();
 });
 
-it('stops the app if its master reaches neither its slave nor a majority, and records that', async () => {
+it('freezes the app while its master reaches neither its slave nor a majority, and records that', async () => {
   await waitUntilProtected();
+  const before = await containers();
   const start = await killAgents(['node3']);
   await lab.partition('node2');
   try {
-    await eventually(containers, (running) => running === '');
+    await eventually(
+      () => must('node1', 'sh', '-c', LIST_UNFROZEN_POSTGRES),
+      (running) => running === '',
+    );
   } finally {
     await lab.heal('node2');
   }
@@ -141,4 +146,5 @@ it('stops the app if its master reaches neither its slave nor a majority, and re
     90_000,
   );
   expect(await fetchPage('node3', MINIFLUX_HOST, '/healthcheck')).toBe('OK');
+  expect(await containers()).toBe(before);
 });

@@ -5,6 +5,7 @@ import { expect, it, vi } from 'vitest';
 import { requestSite } from '../../../lab/http-client.ts';
 import { isMachineReachable } from '../../../src/rpc/reachability.ts';
 import { tempDir } from '../../integration/peer/installed.ts';
+import { LIST_UNFROZEN_POSTGRES } from '../../support/unfrozen-processes.ts';
 import {
   addresses,
   covey,
@@ -165,7 +166,7 @@ const BREAK_DOCKER = `mkdir -p $(dirname ${FAULT_DROP_IN})
 printf '[Service]\\nExecStartPre=false\\n' > ${FAULT_DROP_IN}; systemctl daemon-reload`;
 const REPAIR_DOCKER = `rm ${FAULT_DROP_IN}; systemctl daemon-reload; systemctl reset-failed; systemctl restart docker`;
 
-it('the watchdog kills an app whose Docker has crashed, and its slave takes over within a minute', async () => {
+it('the watchdog freezes an app whose Docker has crashed, and its slave takes over within a minute', async () => {
   await untilFailoverIsReady();
   const { master, slave } = await placement();
   await shell(master, 'systemctl kill --signal KILL covey-watchdog');
@@ -179,7 +180,7 @@ it('the watchdog kills an app whose Docker has crashed, and its slave takes over
   await expect.poll(masterOnSlave, WAIT).toBe(slave);
   await expect.poll(() => requestSite(request), WAIT).toMatchObject({ status: 200 });
   expect(Date.now() - crashedAt).toBeLessThan(60_000);
-  expect(await shell(master, 'cat /run/covey/watchdog/docker; pgrep -x postgres || true')).toBe('crashed');
+  expect(await shell(master, `cat /run/covey/watchdog/docker; ${LIST_UNFROZEN_POSTGRES}`)).toBe('crashed');
   await shell(master, REPAIR_DOCKER);
   await expectHealthy();
 });
