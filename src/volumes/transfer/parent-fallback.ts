@@ -22,7 +22,7 @@ export interface ParentFallback {
   cause(): CoveyError | undefined;
 }
 
-/** After so many failed increments, the next transfer uses another parent, or none. */
+/** The number of failed increments after which the next transfer uses another parent, or none. */
 const FALLBACK_AFTER_FAILURES = { otherParent: 2, fullCopy: 3 };
 
 /** A full copy that has failed too must not be repeated with each retry. */

@@ -14,7 +14,7 @@ export type PendingReverts = Readonly<Record<string, string | null>>;
 
 /**
  * The steps that replace no existing volume, and whose undo restores none. The containers that they
- * start write to the app's data for good, unless a `snapshot` step precedes them.
+ * start make lasting writes, unless a `snapshot` step precedes them.
  */
 const DATA_KEEPING_STEPS: ReadonlySet<ActionKind> = new Set([
   'admit',
