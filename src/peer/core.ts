@@ -34,7 +34,7 @@ import { createWatched } from '../lib/watched.ts';
 import { LEASE_CONFIRMATION_CAPABILITY, PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
 import { createPeerChannels } from '../rpc/channels.ts';
 import { createPeerClients } from '../rpc/peer-client.ts';
-import { isNodeReachable } from '../rpc/reachability.ts';
+import { isNodeReachable, isPeerResponding } from '../rpc/reachability.ts';
 import { openLiveTls } from '../rpc/tls.ts';
 import { openVolumeStore } from '../volumes/store.ts';
 import { checkConfiguredAddress, createAddressResolver } from './address.ts';
@@ -261,6 +261,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
             record: () => recordOf(view(), operation.app),
             liveNodes: async () => liveMemberNames(await members.list()),
             isReachable: (other) => isNodeReachable(peers, other),
+            isPeerResponding: (other, ms, until) => isPeerResponding(cluster.peer(other), ms, until),
           },
           remotePerformer(cluster.peer, operation),
         ),

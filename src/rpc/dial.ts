@@ -2,7 +2,6 @@ import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, Client, credentials } from '@grpc/grpc-js';
 import { CoveyError } from '../lib/errors.ts';
-import { STALL_LIMIT_MS } from '../lib/stalls.ts';
 import { CLIENT_WINDOW_BYTES } from './flow-control.ts';
 import { certificateIdentity, secureContextOf, type TlsKeys } from './tls.ts';
 
@@ -29,14 +28,20 @@ export interface DialTimes {
 }
 
 /**
- * 3 s is ample on a private network. A connection outlasts a pause of either machine, so a peer that
- * vanishes without a FIN is noticed after 25 to 35 s. A caller that needs to know sooner sets a limit.
+ * A connection must outlast a pause of 20 s. TCP doubles its delay before each retransmission, so a ping
+ * that was lost in the pause can take twice as long.
+ */
+export const PING_TIMEOUT_MS = 45_000;
+
+/**
+ * 3 s is ample on a private network. A peer that vanishes without a FIN is noticed within 55 s, so a
+ * caller that needs to know sooner sets a limit or probes the node.
  */
 export const DEFAULT_DIAL_TIMES: DialTimes = {
   connect: 3_000,
   greeting: 15_000,
   keepalive: 10_000,
-  keepaliveTimeout: STALL_LIMIT_MS,
+  keepaliveTimeout: PING_TIMEOUT_MS,
   call: 10_000,
 };
 

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
-import type { PeerDirectory } from './peer-client.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { PeerClient, PeerDirectory } from './peer-client.ts';
 
 /**
  * Returns whether the machine responds on a TCP port, even by refusing the connection. Never
@@ -22,4 +23,19 @@ export async function isNodeReachable({ address, port }: PeerDirectory, node: st
   // A call to the node reports why it has no address.
   const found = await address(node).catch(() => undefined);
   return found === undefined || (await isMachineReachable(found, port));
+}
+
+/** Returns whether a peer responds to a call in time, even with an error. Never throws. */
+export async function isPeerResponding(
+  peer: PeerClient,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    await peer.Hello({}, { signal, deadline: timeoutMs });
+    return true;
+  } catch (thrown) {
+    const { code, reason } = asCoveyError(thrown);
+    return code !== 'timeout' && reason !== 'no-response';
+  }
 }

@@ -6,10 +6,10 @@ import { HealthImplementation } from 'grpc-health-check';
 import { ROLES } from '../access/people.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { STALL_LIMIT_MS } from '../lib/stalls.ts';
 import { adaptStream, adaptUnary, type CallEnvironment } from './adapt.ts';
 import { createWaitingBulkStreams, type WaitingBulkStreams } from './bulk/server.ts';
 import { isBulkCall } from './bulk/wire.ts';
+import { PING_TIMEOUT_MS } from './dial.ts';
 import { type GateLimits, installAuthGate } from './gate.ts';
 import type { Admission, Caller, RpcHandlers, WatchCall } from './handler.ts';
 import { createThrottledWarn, listenOnPeerPort, type RawProtocol } from './listener.ts';
@@ -67,10 +67,10 @@ export async function serveRpc(
   const warn = createThrottledWarn(logger);
   const stopping = new AbortController();
   const server = new Server({
-    // A caller that vanishes without closing is noticed within 45 s, and its calls are cancelled.
+    // A caller that vanishes without closing is noticed within 65 s, and its calls are cancelled.
     // The calls of one that is only paused continue.
     'grpc.keepalive_time_ms': 20_000,
-    'grpc.keepalive_timeout_ms': STALL_LIMIT_MS,
+    'grpc.keepalive_timeout_ms': PING_TIMEOUT_MS,
   });
   const onFailure: CallEnvironment['onFailure'] = (path, caller, error) => {
     const level = error.code === 'internal' ? 'error' : 'info';

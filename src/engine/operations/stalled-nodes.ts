@@ -16,6 +16,17 @@ const URGENT_LIMIT_MS = 10_000;
 
 const PROBE_INTERVAL_MS = 1_000;
 
+/** A busy peer needs longer to respond than its kernel. */
+const PEER_PROBE_INTERVAL_MS = 5_000;
+
+interface Probe {
+  /** Resolves within `intervalMs`. */
+  responds(): Promise<boolean>;
+  intervalMs: number;
+  /** The node is lost if all probes fail for this long. */
+  limitMs: number;
+}
+
 export interface StalledNodeDeps {
   /** The name of this node. */
   node: string;
@@ -25,15 +36,17 @@ export interface StalledNodeDeps {
   liveNodes(): Promise<readonly string[]>;
   /** Returns whether a node's kernel responds, within `PROBE_INTERVAL_MS`. Never throws. */
   isReachable(node: string): Promise<boolean>;
+  /** Returns whether a node's peer responds to a call in time. Never throws. */
+  isPeerResponding(node: string, timeoutMs: number, signal: AbortSignal): Promise<boolean>;
   time?: Clock;
 }
 
 /**
  * Decides how long the steps of one operation wait for a node that does not respond.
  *
- * A paused machine cannot be told from a dead one. A step therefore waits for `STALL_LIMIT_MS`, unless
+ * A paused machine looks the same as a dead one. A step therefore waits for `STALL_LIMIT_MS`, unless
  * the wait keeps the app down: the app is stopped on another node, or it could fail over. A machine whose
- * kernel responds is only slow, and an undo would have to wait for it too.
+ * kernel responds gets the full time, because an undo would have to wait for its peer too.
  */
 export function waitingForStalledNodes(deps: StalledNodeDeps, performer: Performer): Performer {
   const { time = systemClock } = deps;
@@ -51,24 +64,21 @@ export function waitingForStalledNodes(deps: StalledNodeDeps, performer: Perform
     return failover ? Math.min(STALL_LIMIT_MS, Math.max(URGENT_LIMIT_MS, failover.after)) : STALL_LIMIT_MS;
   }
 
-  /** Returns the error for a machine that stays unreachable, or undefined once `signal` aborts. */
+  /** Returns the error for a node that keeps failing a probe, or undefined once `signal` aborts. */
   async function waitUntilLost(
     node: string,
-    limitMs: number,
+    { responds, intervalMs, limitMs }: Probe,
     { signal, report }: { signal: AbortSignal; report: ReportStepProgress },
   ): Promise<CoveyError | undefined> {
     // Count probes instead of time, because this machine may be the one that is paused.
     let failures = 0;
-    await time.sleep(PROBE_INTERVAL_MS, signal);
+    await time.sleep(intervalMs, signal);
     while (!signal.aborted) {
-      const [isReachable] = await Promise.all([
-        deps.isReachable(node),
-        time.sleep(PROBE_INTERVAL_MS, signal),
-      ]);
+      const [hasResponded] = await Promise.all([responds(), time.sleep(intervalMs, signal)]);
       if (signal.aborted) break;
-      failures = isReachable ? 0 : failures + 1;
+      failures = hasResponded ? 0 : failures + 1;
       if (failures === 2) report(`waiting for ${node}, which does not respond`);
-      if (failures * PROBE_INTERVAL_MS < limitMs) continue;
+      if (failures * intervalMs < limitMs) continue;
       lost.add(node);
       const message = `${node} did not respond for ${limitMs / 1000} s.`;
       return new CoveyError('unavailable', message, { hint: STALL_HINT, reason: 'no-response' });
@@ -85,10 +95,19 @@ export function waitingForStalledNodes(deps: StalledNodeDeps, performer: Perform
   ): Promise<unknown> {
     const gaveUp = new AbortController();
     const finished = new AbortController();
-    for (const node of nodes.filter((each) => each !== deps.node))
-      void waitUntilLost(node, limitOfNode(node), { signal: finished.signal, report }).then(
-        (error) => error && gaveUp.abort(error),
-      );
+    const options = { signal: finished.signal, report };
+    for (const node of nodes.filter((each) => each !== deps.node)) {
+      const probes: Probe[] = [
+        { responds: () => deps.isReachable(node), intervalMs: PROBE_INTERVAL_MS, limitMs: limitOfNode(node) },
+        {
+          responds: () => deps.isPeerResponding(node, PEER_PROBE_INTERVAL_MS, finished.signal),
+          intervalMs: PEER_PROBE_INTERVAL_MS,
+          limitMs: STALL_LIMIT_MS,
+        },
+      ];
+      for (const probe of probes)
+        void waitUntilLost(node, probe, options).then((error) => error && gaveUp.abort(error));
+    }
     try {
       return await work(AbortSignal.any([signal, gaveUp.signal]));
     } finally {
