@@ -88,6 +88,8 @@ export interface Container {
   alwaysRestarted: boolean;
   /** The code of the last exit, or 0 while the container runs. */
   exitCode: number;
+  /** Present if Docker saw the kernel kill a process of its last run for lack of memory. */
+  outOfMemory?: { hasLimit: boolean };
   /** The image's name in the compose file, and its ID on the node that created the image. */
   image: string;
   imageId: string;
@@ -185,6 +187,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     restartable: !['', 'no'].includes(info.HostConfig.RestartPolicy?.Name ?? ''),
     alwaysRestarted: !['', 'no', 'on-failure'].includes(info.HostConfig.RestartPolicy?.Name ?? ''),
     exitCode: info.State.ExitCode,
+    ...(info.State.OOMKilled && { outOfMemory: { hasLimit: Boolean(info.HostConfig.Memory) } }),
     image: labels[IMAGE_LABEL] ?? info.Config.Image,
     imageId: retainedImageId(info.Config.Image) ?? info.Image,
     mounts: (info.Mounts ?? [])

@@ -46,6 +46,8 @@ export interface ContainerControls {
   commandOf(id: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
   usage(id: string, options?: DockerCallOptions): Promise<ContainerUsage | undefined>;
+  /** Returns whether a thread of a running container is in uninterruptible sleep, as on a stalled disk. */
+  isBlocked(id: string, options?: DockerCallOptions): Promise<boolean>;
 }
 
 export interface ContainerUsage {
@@ -193,6 +195,13 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
       call(`inspect container ${id}`, options, async (abortSignal) => {
         const { Path, Args } = await docker.getContainer(id).inspect({ abortSignal });
         return [Path, ...Args];
+      }),
+
+    isBlocked: (id, options) =>
+      call(`list the processes of container ${id}`, options, async (abortSignal) => {
+        const query = { ps_args: '-eL -o pid,stat', abortSignal };
+        const { Processes }: { Processes: string[][] | null } = await docker.getContainer(id).top(query);
+        return (Processes ?? []).some(([, state]) => state?.startsWith('D'));
       }),
 
     usage: (id, options) =>

@@ -78,7 +78,8 @@ export async function withFailedContainerLogs(
     const characters = Math.floor(LOG_CHARACTERS / failed.length);
     const reports = failed.map(async (each) => {
       const log = await lastRunLogTail(engine, each, { signal, characters });
-      return joinSentences([withOutput(`${each.name} ${failureOf(each)}.`, log), healthCheckReport(each)]);
+      const failure = joinSentences([`${each.name} ${failureOf(each)}.`, explainKill(each)?.cause ?? '']);
+      return joinSentences([withOutput(failure, log), healthCheckReport(each)]);
     });
     // Compose prints its progress first, and its error last.
     const lastLine = outputLines(cause.message).at(-1);
@@ -87,9 +88,33 @@ export async function withFailedContainerLogs(
     // Each failed container with its log, then the error of compose.
     throw new CoveyError('failed', [...(await Promise.all(reports)), reason].join('\n'), {
       cause,
-      hint: 'Correct the release and deploy again.',
+      hint: failed.map(explainKill).find(Boolean)?.hint ?? 'Correct the release and deploy again.',
     });
   }
+}
+
+/** The exit status after SIGKILL. */
+const KILLED_STATUS = 137;
+
+/** Returns the cause and the next step if a container was killed, which its release may not explain. */
+export function explainKill({
+  outOfMemory,
+  exitCode,
+}: Container): { cause: string; hint: string } | undefined {
+  const freeMemory = 'Free memory on the node or choose another node, then try again.';
+  if (outOfMemory?.hasLimit)
+    return {
+      cause: 'The kernel killed it, because it reached its memory limit or the node ran out of memory.',
+      hint: "Raise the service's memory limit or free memory on the node, then try again.",
+    };
+  if (outOfMemory)
+    return { cause: 'The kernel killed it, because the node ran out of memory.', hint: freeMemory };
+  if (exitCode !== KILLED_STATUS) return undefined;
+  // With cgroup v1, Docker notices only the kills that a container's own limit causes.
+  return {
+    cause: 'It was killed with SIGKILL, which the kernel sends if the node runs out of memory.',
+    hint: `Check \`dmesg\` on the node for "Out of memory". ${freeMemory}`,
+  };
 }
 
 /** Returns the output of a container's failed health check, or an empty string if there is none. */

@@ -2,6 +2,7 @@ import type { Container } from '../../docker/containers.ts';
 import type { ContainerUsage } from '../../docker/controls.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { pollUntil } from '../../lib/retry.ts';
+import { appTime } from './interruptions.ts';
 
 /** The time needed to stop the new release and get the previous one responding again. */
 const UNDO_DURATION_MS = 12_000;
@@ -38,18 +39,23 @@ export function hangTimeoutOf(holdMs: number, waitedMs: number | undefined): num
 /**
  * Resolves when a release hangs: the timeout has passed, and it has used neither CPU nor disk for a
  * while, so it is not starting or migrating its data. Never resolves while a healthcheck is
- * starting or failing, or if Docker cannot measure the usage.
+ * starting or failing, while it waits for a stalled disk, or if Docker cannot measure the usage.
  * @param options.isSilent returns whether a container fails to respond on the port of a site
  * @param idle like `poll`, a duration in milliseconds that tests shorten
  */
 export async function waitUntilHanging(
-  engine: Pick<Engine, 'containers' | 'usage'>,
+  engine: Pick<Engine, 'containers' | 'usage' | 'isBlocked'>,
   options: { project: string; except: readonly string[]; hangTimeoutMs: number; isSilent: () => boolean },
   signal: AbortSignal,
   { idle, poll } = { idle: IDLE_MS, poll: POLL_INTERVAL_MS },
 ): Promise<void> {
-  const startedAt = performance.now();
+  const startedAt = appTime();
   let samples: Sample[] = [];
+  async function waitsForDisk({ ids }: Sample): Promise<boolean> {
+    // Docker cannot list processes on a host without `ps`. The usage alone then decides.
+    const isBlocked = (id: string) => engine.isBlocked(id, { signal }).catch(() => false);
+    return (await Promise.all(ids.map(isBlocked))).includes(true);
+  }
   async function isHanging(): Promise<boolean> {
     // The `health` step also queries Docker, and reports any error.
     const sample = await measure(engine, options, signal).catch(() => undefined);
@@ -64,8 +70,11 @@ export async function waitUntilHanging(
       const isIdle =
         sample.cpu - baseline.cpu <= MAX_IDLE_CPU_SHARE * span &&
         sample.diskBytes - baseline.diskBytes <= (MAX_IDLE_BYTES_PER_SECOND * span) / 1000;
-      if (isIdle && options.isSilent() && sample.at - startedAt >= options.hangTimeoutMs) return true;
       samples = samples.slice(samples.indexOf(baseline));
+      if (isIdle && options.isSilent() && sample.at - startedAt >= options.hangTimeoutMs) {
+        if (!(await waitsForDisk(sample))) return true;
+        samples = [];
+      }
     }
     return false;
   }
@@ -74,6 +83,7 @@ export async function waitUntilHanging(
 
 /** The total usage of a set of containers at the time `at`, in milliseconds. */
 interface Sample extends Pick<ContainerUsage, 'cpu' | 'diskBytes'> {
+  ids: string[];
   containersKey: string;
   at: number;
 }
@@ -91,13 +101,14 @@ async function measure(
   const isMeasurable = ({ state, health }: Container) =>
     state === 'running' && health !== 'starting' && health !== 'unhealthy';
   if (!containers.every(isMeasurable)) return undefined;
-  const at = performance.now();
+  const at = appTime();
   const usages = await Promise.all(containers.map(({ id }) => engine.usage(id, { signal })));
   const measured = usages.filter((each) => each !== undefined);
   if (measured.length < usages.length) return undefined;
   const sum = (key: 'cpu' | 'diskBytes') => measured.reduce((total, each) => total + each[key], 0);
   // Docker resets a container's counters when it restarts the container.
   return {
+    ids: containers.map(({ id }) => id),
     containersKey: containers.map(({ id, restarts }) => `${id} ${restarts}`).join(),
     at,
     cpu: sum('cpu'),

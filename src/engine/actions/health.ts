@@ -4,7 +4,7 @@ import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { hasExited, writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { healthCheckReport, lastRunLogTail, logTail } from '../../docker/start-failure.ts';
+import { explainKill, healthCheckReport, lastRunLogTail, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -15,6 +15,7 @@ import { warningsOfResult } from '../results.ts';
 import type { ActionOptions } from './action.ts';
 import { createCrashLoopFinder, findLongCrashLoop } from './crash-loops.ts';
 import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
+import { appTime, interruptedMs } from './interruptions.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import {
   type Baseline,
@@ -161,7 +162,7 @@ async function baselineOfReplaced(
  * Waits until all containers of a project are up. A container is up if its healthcheck passes.
  * Without a healthcheck, it must respond if a site sends requests to it, and otherwise keep running
  * for `health.steady`, or briefly if it has run before. The timeout is `health.timeout`, or longer
- * if a healthcheck allows more.
+ * if a healthcheck allows more. It does not count the time in which the app is frozen or paused.
  *
  * Returns the project's containers, without those that are being replaced.
  * @param network the network on which Caddy reaches the containers; tests change it
@@ -174,7 +175,7 @@ export async function waitUntilUp(
   network = CLUSTER_NETWORK,
 ): Promise<Container[]> {
   const { project, sites, except = [], only, isKnown, hangTimeoutMs, isUrgent = false } = target;
-  const waitStartedAt = performance.now();
+  const waitStartedAt = appTime();
   using deadline = createDeadline(timeout);
   const { signal: timedOut } = deadline;
   const hanging = new AbortController();
@@ -209,7 +210,8 @@ export async function waitUntilUp(
     const exited = containers.find((each) => hasFailed(each, sites));
     if (exited) throw await failedError(exited);
     const steadyOf = (container: Container) =>
-      isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
+      interruptedMs() +
+      (isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady);
     const options = {
       sites,
       network,
@@ -221,10 +223,10 @@ export async function waitUntilUp(
       signal: probeSignal,
     };
     const check = async (container: Container) => {
-      const checkedAt = performance.now();
+      const checkedAt = appTime();
       const pending = await checkReadiness(container, options);
       // A server may accept the probe's connection long before it responds.
-      const wasSlow = performance.now() - checkedAt >= NOTABLE_DELAY_MS;
+      const wasSlow = appTime() - checkedAt >= NOTABLE_DELAY_MS;
       if (pending || wasSlow) target.onPending?.(pending ?? pendingFor(container, 'slow-start'));
       return pending;
     };
@@ -243,16 +245,16 @@ export async function waitUntilUp(
     if (expired.aborted) {
       // The expiry aborts all probes, including those of containers that have responded until now.
       const late = lastWaiting.filter((last) => waiting.some((each) => each.container === last.container));
-      const after = timedOut.aborted ? deadline.totalMs() : performance.now() - waitStartedAt;
+      const after = timedOut.aborted ? deadline.totalMs() : appTime() - waitStartedAt;
       const details = { after, isEarly: !timedOut.aborted, containers };
       throw await timeoutError(engine, late.length > 0 ? late : waiting, { ...details, signal });
     }
     // Status 503 announces that the app is starting. Other errors are final once nothing else is.
     const isFailing = waiting.length > 0 && waiting.every(({ status }) => status && status !== 503);
-    failingSince = isFailing ? (failingSince ?? performance.now()) : undefined;
+    failingSince = isFailing ? (failingSince ?? appTime()) : undefined;
     const errorWaitMs = SERVER_ERROR_WAIT_MS + (target.startup ?? 0);
-    if (failingSince !== undefined && performance.now() - failingSince >= errorWaitMs) {
-      const after = performance.now() - waitStartedAt;
+    if (failingSince !== undefined && appTime() - failingSince >= errorWaitMs) {
+      const after = appTime() - waitStartedAt;
       throw await timeoutError(engine, waiting, { after, isEarly: true, containers, signal });
     }
     lastWaiting = waiting;
@@ -264,11 +266,7 @@ export async function waitUntilUp(
     return undefined;
   }
   try {
-    return await pollWithoutTimeout(
-      findReady,
-      () => pollIntervalAfter(performance.now() - waitStartedAt),
-      signal,
-    );
+    return await pollWithoutTimeout(findReady, () => pollIntervalAfter(appTime() - waitStartedAt), signal);
   } finally {
     finished.abort();
   }
@@ -330,23 +328,24 @@ interface ReadinessDeadline extends Disposable {
 
 /** @param timeoutMs the time allowed unless a healthcheck allows more */
 function createDeadline(timeoutMs: number): ReadinessDeadline {
-  const waitStartedAt = performance.now();
+  const waitStartedAt = appTime();
   const expiry = new AbortController();
-  const expire = () => expiry.abort();
   let totalMs = timeoutMs;
-  let timer = setTimeout(expire, totalMs);
+  let timer = setTimeout(expireIfDue, totalMs);
+  function expireIfDue(): void {
+    const remainingMs = totalMs - (appTime() - waitStartedAt);
+    if (remainingMs > 0) timer = setTimeout(expireIfDue, remainingMs);
+    else expiry.abort();
+  }
   let isStarting = false;
   const extendTo = (newTotalMs: number) => {
-    if (expiry.signal.aborted || newTotalMs <= totalMs) return;
-    totalMs = newTotalMs;
-    clearTimeout(timer);
-    timer = setTimeout(expire, Math.max(0, totalMs - (performance.now() - waitStartedAt)));
+    if (!expiry.signal.aborted) totalMs = Math.max(totalMs, newTotalMs);
   };
   return {
     signal: expiry.signal,
     totalMs: () => totalMs,
     extend: (containers) => {
-      const elapsedMs = performance.now() - waitStartedAt;
+      const elapsedMs = appTime() - waitStartedAt;
       const healthDeadlines = containers
         .filter(({ state, health }) => state === 'running' && health === 'starting')
         .map(
@@ -380,8 +379,10 @@ export async function containerFailedError(
     hasExited(container) && exitCode === 0 && isAsked
       ? 'A site sends requests to this container, so it must keep running. '
       : '';
-  return new CoveyError('failed', withOutput(`Container ${name} ${how}.`, logs), {
-    hint: `${why}Fix the release and deploy again.`,
+  const kill = explainKill(container);
+  const message = joinSentences([`Container ${name} ${how}.`, kill?.cause ?? '']);
+  return new CoveyError('failed', withOutput(message, logs), {
+    hint: kill?.hint ?? `${why}Fix the release and deploy again.`,
   });
 }
 

@@ -3,6 +3,7 @@ import { hasExited } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
+import { appTime } from './interruptions.ts';
 import { createStartupChecks, type StartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
 
@@ -34,7 +35,7 @@ export async function startWhenConditionsAreMet(
   const tasks = [...conditions]
     .flatMap(([service, all]) => (only === undefined || only.includes(service) ? [] : all))
     .filter(({ condition }) => condition === 'service_completed_successfully');
-  const deadline = performance.now() + timeoutMs;
+  const deadline = appTime() + timeoutMs;
   let hasStarted = false;
   async function startNext(): Promise<boolean> {
     const containers = await serviceContainers(engine, { project, only }, signal);
@@ -61,7 +62,7 @@ export async function startWhenConditionsAreMet(
     const mayBeDone = isLast && !tasks.some(({ service }) => services.has(service));
     if (mayBeDone && (await Promise.all(tasks.map(isMet))).every(Boolean)) return true;
     hasStarted = starting.length > 0;
-    if (!hasStarted && performance.now() > deadline) {
+    if (!hasStarted && appTime() > deadline) {
       const names = [...new Set(waiting.map(({ service }) => service))].join(', ') || 'the running services';
       throw new CoveyError('failed', `The conditions in \`depends_on\` of ${names} were not met in time.`, {
         hint: 'Check the logs of the services that they name. A one-shot task must exit.',

@@ -3,12 +3,14 @@ import { isPinnedRelease, readPinnedModel } from '../../docker/compose/release-f
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { awaitsHealthChecks } from '../../docker/compose/start-conditions.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
-import type { Engine } from '../../docker/engine.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageId } from '../../docker/images/image-name.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { pollUntil } from '../../lib/retry.ts';
 import { normalizeContainerNames } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
+import { excuseInterruption, waitWhileFrozen } from './interruptions.ts';
 import { startInOrder } from './start-in-order.ts';
 
 /** Fetches a release's lost image from any node that has it. Returns false if none does. */
@@ -63,7 +65,7 @@ export async function startRelease(
     !services &&
     (release.managesTraffic ?? (await readReleaseModel(folder)).managesTraffic);
   const checksEarly = mayCheckEarly && awaitsHealthChecks(await readPinnedModel(folder));
-  await withFailedContainerLogs(engine, { project, signal }, async () => {
+  const start = async () => {
     // `compose start` would also start the dependencies of a service.
     if (reusesContainers && !only && !options.noStart)
       return compose.start(folder, project, { ...options, services });
@@ -74,8 +76,43 @@ export async function startRelease(
       ...(checksEarly && { noStart: true }),
     });
     if (checksEarly) await startInOrder(deps, release, options);
-  });
+  };
+  await withFailedContainerLogs(engine, { project, signal }, () =>
+    start().catch(async (thrown) => {
+      // Compose gives up on a dependency that Docker has marked as unhealthy.
+      if (asCoveyError(thrown).code !== 'failed' || !(await waitUntilRecovered(engine, project, signal)))
+        throw thrown;
+      await start();
+    }),
+  );
   await normalizeContainerNames(engine, project, signal);
+}
+
+const RECOVERY_POLL_INTERVAL_MS = 250;
+
+/**
+ * Waits for the containers that are unhealthy after a freeze or a pause. Returns whether there were any,
+ * and all of them are healthy again.
+ */
+async function waitUntilRecovered(
+  engine: Pick<Engine, 'containers'>,
+  project: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const listUnhealthy = async () => {
+    await waitWhileFrozen(signal);
+    return (await engine.containers({ project, signal })).filter(({ health }) => health === 'unhealthy');
+  };
+  const mayRecover = (container: Container) => excuseInterruption(container).health === 'starting';
+  // If Docker cannot list them, the error of the start is the more useful one.
+  let unhealthy = await listUnhealthy().catch(() => []);
+  if (!unhealthy.some(mayRecover)) return false;
+  const isDecided = async () => {
+    unhealthy = await listUnhealthy();
+    return !unhealthy.some(mayRecover);
+  };
+  await pollUntil(isDecided, { intervalMs: RECOVERY_POLL_INTERVAL_MS }, signal);
+  return unhealthy.length === 0;
 }
 
 /** Creates the containers of a release that are missing or differ from it, and starts none. */

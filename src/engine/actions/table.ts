@@ -133,6 +133,15 @@ export function stepKindOf({
   return byName.get(kind) as NodeStepKind<Action> | CoordinatorStepKind<Action>;
 }
 
+const kindsWithContainers = new Set<unknown>(
+  [databaseSteps, containerSteps, proxySteps, lifecycleSteps].flatMap(
+    ({ kinds }): readonly unknown[] => kinds,
+  ),
+);
+
+/** Returns whether a step starts, stops or probes the app's containers, and so needs them not frozen. */
+export const usesContainers = (action: Action): boolean => kindsWithContainers.has(stepKindOf(action));
+
 /** Runs and undoes actions on this node. */
 export interface NodeActions {
   run(action: Action, options: ActionOptions): Promise<unknown>;

@@ -1,11 +1,13 @@
 import type { ActionOptions } from '../../engine/actions/action.ts';
-import { actionSchema, type NodeActions } from '../../engine/actions/table.ts';
+import { withInterruptionWatch } from '../../engine/actions/interruptions.ts';
+import { actionSchema, type NodeActions, usesContainers } from '../../engine/actions/table.ts';
 import type { Fences } from '../../engine/guards/fences.ts';
 import type { StepTurns } from '../../engine/guards/turns.ts';
 import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
 import type { Action } from '../../engine/plan.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { StepRequest__Output } from '../../generated/covey/v1/StepRequest.ts';
+import type { LeaseInterruption } from '../../lease/enforcer.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Faults } from '../../lib/faults.ts';
 import { tolerateStalls } from '../../lib/stalls.ts';
@@ -16,6 +18,8 @@ export interface StepDeps {
   fences: Pick<Fences, 'pass'>;
   faults: Faults;
   turns: StepTurns;
+  /** Returns the latest time that the lease has frozen or killed the app on this node. */
+  interruptionOf(app: string): LeaseInterruption | undefined;
   /** Called before each step is run or undone. `by` is the name of the caller. */
   watch(app: string, by: string, action: Action, undoes: boolean): void;
   /** Awaited before each step is run or undone. An error fails the step. */
@@ -24,9 +28,23 @@ export interface StepDeps {
 
 /** Handles the Peer call `RunStep`, which runs one action of an operation on this node. */
 export function runStepHandler(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
+  /** When each app's last step other than `health` started. */
+  const startTimes = new Map<string, number>();
+  function run(action: Action, options: ActionOptions): Promise<unknown> {
+    const work = () => deps.actions.run(action, options);
+    if (!usesContainers(action)) return work();
+    const { app } = options.mandate;
+    // The `health` step finds the containers that were killed during the previous step.
+    if (action.kind !== 'health') startTimes.set(app, Date.now());
+    const relevantSince = startTimes.get(app) ?? Date.now();
+    return withInterruptionWatch(
+      { ...options, relevantSince, interruption: () => deps.interruptionOf(app) },
+      work,
+    );
+  }
   return createStepHandler(deps, false, async (action, _result, options) => {
     await deps.faults.reach(`run:${action.kind}`, options.signal);
-    const result = await tolerateStalls(options.signal, () => deps.actions.run(action, options));
+    const result = await tolerateStalls(options.signal, () => run(action, options));
     await deps.faults.reach(`ran:${action.kind}`, options.signal);
     return result;
   });

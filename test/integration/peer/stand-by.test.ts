@@ -88,7 +88,14 @@ async function startNode(
     tenants: { ownerOf: () => undefined },
   } as unknown as StepFakes);
   const fences = await openFences(join(root, 'state'));
-  const steps = { actions, fences, faults: faultsIn(root), turns: createStepTurns(), watch: () => undefined };
+  const steps = {
+    actions,
+    fences,
+    faults: faultsIn(root),
+    turns: createStepTurns(),
+    interruptionOf: () => undefined,
+    watch: () => undefined,
+  };
   const server = await startServer(
     tls,
     { Peer: { RunStep: runStepHandler(steps) } },

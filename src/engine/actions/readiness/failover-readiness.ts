@@ -4,6 +4,7 @@ import { hasExited } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { pollUntil } from '../../../lib/retry.ts';
+import { timeoutSignal } from '../../../lib/timeout.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ActionOptions } from '../action.ts';
 import { serviceContainers } from '../service-containers.ts';
@@ -49,7 +50,7 @@ export async function waitForFailoverStartup(
     .filter(({ state, workingDir }) => state !== 'created' && workingDir === folder)
     .map(({ startedAt }) => startedAt.getTime());
   const elapsedMs = Date.now() - Math.min(Date.now(), ...startTimes);
-  const expired = AbortSignal.timeout(Math.max(MIN_WAIT_MS, FAILOVER_STARTUP_MS - elapsedMs));
+  const expired = timeoutSignal(Math.max(MIN_WAIT_MS, FAILOVER_STARTUP_MS - elapsedMs));
   const options = {
     sites,
     network: CLUSTER_NETWORK,

@@ -189,6 +189,7 @@ export async function openMachine(
     fences: await openFences(state),
     faults: { reach: async () => undefined },
     turns: createStepTurns(),
+    interruptionOf: () => undefined,
     watch: () => undefined,
   };
 

@@ -101,6 +101,7 @@ export async function startReleaseCluster(
     fences,
     faults: faultsIn(join(tempDir, 'state')),
     turns: createStepTurns(),
+    interruptionOf: () => undefined,
     watch: () => undefined,
   };
   const targetServer = await startServer(taker, {

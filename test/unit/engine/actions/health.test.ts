@@ -156,11 +156,12 @@ describe('a release that does not respond while requests are held', () => {
   async function hangs(
     containers: readonly Partial<Container>[],
     cpu: (poll: number) => number | undefined,
-    { moved = (): number => 0, hangTimeoutMs = 0, isSilent = (): boolean => true } = {},
+    { moved = (): number => 0, hangTimeoutMs = 0, isSilent = (): boolean => true, isBlocked = false } = {},
   ): Promise<boolean> {
     const controller = new AbortController();
     let polls = 0;
-    const engine: Pick<Engine, 'containers' | 'usage'> = {
+    const engine: Pick<Engine, 'containers' | 'usage' | 'isBlocked'> = {
+      isBlocked: async () => isBlocked,
       containers: async () => {
         polls += 1;
         if (polls > 30) controller.abort();
@@ -198,6 +199,7 @@ describe('a release that does not respond while requests are held', () => {
       [[running()], idle, { moved: () => performance.now() }],
       true,
     ],
+    ['does not hang while it waits for a stalled disk', [[running()], idle, { isBlocked: true }], false],
     ['does not hang before the hang timeout', [[running()], idle, { hangTimeoutMs: 60_000 }], false],
     ['does not hang if all probed containers respond', [[running()], idle, { isSilent: () => false }], false],
     [

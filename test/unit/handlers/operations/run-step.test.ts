@@ -25,6 +25,7 @@ function node() {
     fences: { pass: async () => undefined },
     faults: { reach: async () => undefined },
     turns: createStepTurns(),
+    interruptionOf: () => undefined,
     watch: () => undefined,
   };
   const ask =
