@@ -81,22 +81,25 @@ const waitUntilServed = ({ site }: Pick<App, 'site'>) =>
     RECOVERY_TIMEOUT_MS,
   );
 
-async function startApp({ deployment, site, plainClients }: App): Promise<void> {
-  const startPlain = async (node: string) => {
-    cleanup.defer(() => removePlainCopy(deployment, node));
-    plainClients.set(node, await site.logIn(await startPlainCopy(deployment, { node, ...site })));
-  };
-  await Promise.all(APP_NODES.map(startPlain));
+async function startWithCovey({ deployment, site }: App): Promise<void> {
   await deployment.covey('up', '--domain', site.host, ...FIRST_PLACEMENT, '--wait');
   await waitUntilServed({ site });
   deployment.connect(await site.logIn(await browser(site.host)));
+}
+
+async function startWithCompose({ deployment, site, plainClients }: App, node: string): Promise<void> {
+  cleanup.defer(() => removePlainCopy(deployment, node));
+  plainClients.set(node, await site.logIn(await startPlainCopy(deployment, { node, ...site })));
 }
 
 beforeAll(async () => {
   const backups = await mkdtemp(join(tmpdir(), 'covey-degraded-'));
   cleanup.defer(() => rm(backups, { recursive: true }));
   cleanup.use(await configureSftpStore(backups, '--between', '01:00-01:01', '--zone', 'UTC'));
-  await Promise.all(APPS.map(startApp));
+  // Miniflux starts first and alone. During a slow initialization, PostgreSQL's health check passes
+  // too early, and Miniflux exits until the database listens.
+  for (const app of APPS.toReversed()) await startWithCovey(app);
+  await Promise.all(APPS.flatMap((app) => APP_NODES.map((node) => startWithCompose(app, node))));
   containerStarts = cleanup.use(await recordContainerStarts(NODES));
   await mkdir(RESULTS_DIR);
   await report(TABLE_HEAD);
