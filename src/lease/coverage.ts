@@ -5,7 +5,8 @@ import { type Lease, slaveInLease, termInLease } from './value.ts';
 /** Stands for the slave of an app in a lease that names none. It never confirms the lease. */
 export const ANY_SLAVE = '';
 
-const NEVER = Number.NEGATIVE_INFINITY;
+/** Stands for a time that is unknown, or from before the boot. */
+export const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The part of a lease that names its apps. */
 export type LeasedApps = Pick<Lease, 'apps' | 'slaves' | 'terms'>;

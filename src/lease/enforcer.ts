@@ -27,9 +27,9 @@ export interface LeaseEnforcer {
   hasKilled(app: string): boolean;
   /**
    * Does what the watchdog has left undone about the deadlines that have passed. Never throws.
-   * @param isHandedOver selects the apps that a handover stops with its own steps
+   * @param isOrdered selects the apps that a handover stops with its own steps
    */
-  enforce(deadlines: readonly AppDeadline[], isHandedOver: (app: string) => boolean): Promise<void>;
+  enforce(deadlines: readonly AppDeadline[], isOrdered: (app: string) => boolean): Promise<void>;
   /** Makes `startAgain` start the app, because the lease keeps one of its containers from running. */
   requestRestart(app: string): void;
   /** Stops the apps through Docker. Resolves to those that had no running container. */
@@ -119,13 +119,13 @@ export function createLeaseEnforcer(deps: EnforcerDeps): LeaseEnforcer {
     return (await deps.freeze(apps)) ? [] : apps;
   }
 
-  const enforce: LeaseEnforcer['enforce'] = async (deadlines, isHandedOver) => {
+  const enforce: LeaseEnforcer['enforce'] = async (deadlines, isOrdered) => {
     const now = time.now();
     const overdue = deadlines.filter(({ freezeAt }) => now >= freezeAt);
     const killed = takeKilled(deadlines.map(({ app }) => app));
-    recordFreezes(overdue.filter(({ app }) => !isHandedOver(app)));
+    recordFreezes(overdue.filter(({ app }) => !isOrdered(app)));
     const unfrozen = await replaceWatchdog(overdue);
-    const expired = overdue.flatMap(({ app, killAt }) => (now >= killAt && !isHandedOver(app) ? [app] : []));
+    const expired = overdue.flatMap(({ app, killAt }) => (now >= killAt && !isOrdered(app) ? [app] : []));
     const busy = [...stopping].flat();
     const toKill = [...new Set([...killed, ...unfrozen, ...expired])].filter((app) => !busy.includes(app));
     if (toKill.length > 0) void stop(toKill, 0);

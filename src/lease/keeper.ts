@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { projectOf } from '../app/identity.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
@@ -8,7 +7,8 @@ import type { Logger } from '../lib/logger.ts';
 import { poll } from '../lib/retry.ts';
 import { logFailedWrite } from '../lib/state-file.ts';
 import { createLeaseConfirmations, type RequestConfirmation } from './confirmations.ts';
-import { ANY_SLAVE, createCoverage, freezeTimeOf, type LeasedApps, type QuietPeriod } from './coverage.ts';
+import { ANY_SLAVE, createCoverage, type LeasedApps, NEVER } from './coverage.ts';
+import { createLeaseDeadlines } from './deadlines.ts';
 import { createLeaseEnforcer, type EnforcerDeps, type LeaseEnforcer, type RestartApp } from './enforcer.ts';
 import type { LeaseFile } from './file.ts';
 import { createHandovers, type Handovers } from './handovers.ts';
@@ -17,7 +17,6 @@ import {
   DEFAULT_LEASE_TERM_MS,
   HANDOVER_GRACE_SECONDS,
   HANDOVER_KILL_AFTER_MS,
-  KILL_FROZEN_AFTER_MS,
   LEASE_CHECK_INTERVAL_MS,
   LEASE_CONFIRM_AFTER_MS,
   LEASE_CONFIRM_INTERVAL_MS,
@@ -27,18 +26,14 @@ import {
   LEASE_RENEW_TIMEOUT_MS,
   LEASE_SLOW_TIMEOUT_MS,
   MAX_LEASE_TERM_MS,
-  renewalGapMs,
   WATCHDOG_SLACK_MS,
 } from './timing.ts';
 import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
-import type { AppDeadline } from './watchdog.ts';
 
 const MAX_EARLIER_INCARNATIONS = 100;
 
 /** One in this many consecutive attempts to renew the lease has the longer timeout. */
 const RENEWAL_CYCLE = 4;
-
-const NEVER = Number.NEGATIVE_INFINITY;
 
 export interface LeaseKeeperDeps extends EnforcerDeps {
   node: string;
@@ -116,10 +111,6 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       : [previousIncarnation, ...(previous?.earlier ?? [])].slice(0, MAX_EARLIER_INCARNATIONS);
   let records: LeaseRecords | undefined;
   const coverage = createCoverage(previous, isSameBoot);
-  /** The renewals that have followed each other without a gap. `since` is infinite after a revocation. */
-  let renewals: QuietPeriod = { since: time.now(), at: (isSameBoot ? previous?.renewedAt : null) ?? NEVER };
-  /** The time until the kill counts from here at the earliest, because a stored time may be outdated. */
-  let doubtedAt = previous && !isSameBoot ? NEVER : time.now();
   /** The previous incarnation's state is missing, and the lease has not been read from Consul yet. */
   let isStateUnknown = previous === null;
   /** The lease's modifyIndex in Consul, or undefined if it must be read first. */
@@ -127,23 +118,23 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   let counter = 0;
   /** The incarnation whose lease this peer has replaced. */
   let follows: string | undefined;
-  /** The covered apps that have another master. */
-  const moved = new Set<string>();
   const locating = new Set<string>();
   const errors = createLogFilter();
   const handovers = createHandovers([]);
-  /** For each app that `whileFrozen` has frozen, since when. */
-  const frozenSince = new Map<string, number>();
   /** When the last write of the file has finished. */
   let persistedAt = time.now();
   const enforcer = createLeaseEnforcer(deps);
   const confirmations =
     confirm && createLeaseConfirmations({ confirm, time, logger }, isSameBoot ? previous?.confirmations : {});
+  const deadlines = createLeaseDeadlines(
+    { coverage, handovers, confirmations, watchdog, time },
+    previous,
+    isSameBoot,
+  );
 
-  const isUnrevoked = () => Number.isFinite(renewals.since);
-  const isHeld = () => isUnrevoked() && time.now() - renewals.at < renewalGapMs(DEFAULT_LEASE_TERM_MS);
+  const { isHeld } = deadlines;
+  const isOverdue = (app: string) => time.now() >= (deadlines.of(app)?.freezeAt ?? Number.POSITIVE_INFINITY);
   const isHandedOver = (app: string) => handovers.killAt(app) !== undefined;
-  const watchedApps = () => [...new Set([...coverage.apps.keys(), ...handovers.apps()])];
 
   /** The slave may have taken the app over, also from an unguarded lease, so the app must be located. */
   function inheritHandovers(apps: readonly string[]): void {
@@ -152,37 +143,16 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   }
   inheritHandovers(previous?.handovers ?? []);
 
-  function deadlineOf(app: string): AppDeadline {
-    const covered = coverage.apps.get(app);
-    if (covered === undefined || moved.has(app) || isHandedOver(app)) {
-      const orderedAt = moved.has(app) ? NEVER : (handovers.killAt(app) ?? NEVER);
-      const at = Math.min(orderedAt, covered ? freezeTimeOf(covered) : orderedAt);
-      return { app, freezeAt: at, killAt: at };
-    }
-    const freezeAt = freezeTimeOf(covered);
-    const killAt = Math.max(freezeAt, doubtedAt) + KILL_FROZEN_AFTER_MS;
-    const frozenAt = frozenSince.get(app);
-    if (frozenAt !== undefined) return { app, freezeAt: Math.min(freezeAt, frozenAt), killAt };
-    return { app, freezeAt, killAt, ...(isHeld() && { validAt: covered.validAt }) };
-  }
-
-  /** Applies the latest renewals and confirmations. Returns the deadlines that the watchdog now has. */
-  function updateDeadlines(): AppDeadline[] {
-    const continued = coverage.apps.size > 0 ? watchdog?.threadRenewal() : undefined;
-    if (continued && continued.since <= renewals.at) renewals.at = Math.max(renewals.at, continued.at);
-    coverage.extend(renewals, (slave) => confirmations?.periodOf(slave));
-    const deadlines = watchedApps().map(deadlineOf);
-    watchdog?.setDeadlines(deadlines);
-    return deadlines;
-  }
-
   function forbids(app: string): boolean {
     if (isHandedOver(app) || (isStateUnknown && records?.apps()?.includes(app))) return true;
-    const isOverdue = () => coverage.apps.has(app) && time.now() >= deadlineOf(app).freezeAt;
-    if (!isOverdue()) return false;
     // The renewal thread may have renewed the lease while the event loop was blocked.
-    if (!signal.aborted) updateDeadlines();
-    return isOverdue();
+    if (isOverdue(app) && !signal.aborted) deadlines.update();
+    return isOverdue(app);
+  }
+
+  function isPaused(app: string): boolean {
+    const { freezeAt = NEVER, killAt = NEVER } = (forbids(app) && deadlines.of(app)) || {};
+    return Number.isFinite(freezeAt) && time.now() < killAt && !isHandedOver(app);
   }
 
   const persist = (guarded: boolean) =>
@@ -195,10 +165,9 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         guarded,
         ...coverage.stored(),
         confirmations: confirmations?.stored(),
-        running: [...coverage.apps.keys()].filter((app) => !forbids(app) && !enforcer.hasKilled(app)),
+        ...deadlines.stored(),
+        running: [...coverage.apps.keys()].filter((app) => !isOverdue(app) && !enforcer.hasKilled(app)),
         handovers: handovers.apps(),
-        watched: watchedApps().map(projectOf),
-        renewedAt: Number.isFinite(renewals.at) && isUnrevoked() ? renewals.at : null,
       }),
     ).then(() => {
       persistedAt = time.now();
@@ -215,48 +184,28 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     stored.abort();
   }
 
-  async function whileFrozen(app: string, work: () => Promise<void>): Promise<void> {
-    frozenSince.set(app, time.now());
-    updateDeadlines();
-    await work().finally(() => frozenSince.delete(app));
-  }
-
   async function stopForHandover(app: string, through: 'docker' | 'watchdog'): Promise<boolean> {
     const isNew = !isHandedOver(app);
     const orderedAt = time.now();
     handovers.begin(app, through === 'docker' ? orderedAt + HANDOVER_KILL_AFTER_MS : orderedAt);
     enforcer.requestRestart(app);
-    updateDeadlines();
+    deadlines.update();
     if (isNew) await persistHandover(app);
     if (through === 'docker') return (await enforcer.stop([app], HANDOVER_GRACE_SECONDS)).length > 0;
     await time.sleep(WATCHDOG_SLACK_MS, signal);
     return (watchdog?.appliedAt() ?? 0) > orderedAt;
   }
 
-  /** The handover's own steps stop an app that is handed over. */
-  const enforce = () =>
-    enforcer.enforce(updateDeadlines(), (app) => isHandedOver(app) || frozenSince.has(app));
-
-  /**
-   * Returns the slaves whose confirmation could keep an app running. The slave of an app that has been
-   * killed, or may have failed over, is not asked, so that it is free to take over.
-   */
+  /** The slave of an app that has been killed is not asked, because only Consul can restart that app. */
   function slavesToAsk(olderThan: number): string[] {
-    const slaves = [...coverage.apps].flatMap(([app, covered]) => {
-      const isLate = Math.min(renewals.at, covered.validAt) < olderThan;
-      if (!isLate || moved.has(app) || isHandedOver(app) || enforcer.hasKilled(app)) return [];
-      return covered.slaves.filter((slave) => {
-        const since = confirmations?.periodOf(slave)?.since ?? time.now();
-        return slave !== ANY_SLAVE && since <= freezeTimeOf(covered);
-      });
-    });
-    return [...new Set(slaves)];
+    const running = deadlines.confirmableBefore(olderThan).filter(({ app }) => !enforcer.hasKilled(app));
+    return [...new Set(running.flatMap(({ slaves }) => slaves))];
   }
 
   async function requestConfirmation(slave: string): Promise<void> {
     await confirmations?.request(slave, signal);
     if (signal.aborted) return;
-    updateDeadlines();
+    deadlines.update();
     // A restarted peer needs the epochs.
     if (!isHeld()) void persist(true);
   }
@@ -285,26 +234,19 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     return isLatest || (isHeld() && earlier.includes(lease.incarnation));
   }
 
-  /**
-   * Reads the lease and returns its index. A foreign lease means that any app may have failed over,
-   * whatever the clock shows: it may have stood still while the machine was paused.
-   */
+  /** Reads the lease and returns its index. */
   async function readLease(deadline: AbortSignal): Promise<number> {
     const found = await kv.get(key, { consistent: true, signal: deadline });
     isStateUnknown = false;
     const lease = found && parseLease(found.value);
     const isForeign = found !== undefined && !isOurs(found);
     // A renewal that got no response may have been applied late.
-    if (lease?.guarded) coverage.add(lease, isForeign ? NEVER : renewals.at);
+    if (lease?.guarded) coverage.add(lease, isForeign ? NEVER : deadlines.renewedAt());
     inheritHandovers(Object.keys(lease?.released ?? {}));
     if (lease?.incarnation === incarnation) counter = Math.max(counter, lease.counter);
     else if (lease) follows = lease.incarnation;
-    if (isForeign && isUnrevoked()) {
-      coverage.revoke(renewals.at);
-      renewals.since = Number.POSITIVE_INFINITY;
-      doubtedAt = time.now();
-    }
-    updateDeadlines();
+    if (isForeign) deadlines.noteRevocation();
+    deadlines.update();
     return found?.modifyIndex ?? 0;
   }
 
@@ -315,15 +257,12 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const deadline = startDeadline(time, LEASE_SLOW_TIMEOUT_MS, signal);
     try {
       const location = await records.locate(app, deadline.signal);
-      if (signal.aborted || location === 'undecided' || doubtedAt > renewedAt) return;
-      if (location === 'moved') moved.add(app);
-      else {
-        moved.delete(app);
-        coverage.validate(app, renewedAt);
-      }
-      updateDeadlines();
-      if (location === 'moved' && (await enforcer.stop([app], 0)).length > 0) forgetIfUnnamed(app);
       errors.clear(app);
+      if (signal.aborted || location === 'undecided') return;
+      deadlines.noteLocation(app, location, renewedAt);
+      const isGone = location === 'moved' && (await enforcer.stop([app], 0)).length > 0;
+      // Outdated records would make the next lease cover the app as a new one.
+      if (isGone && records.apps()?.includes(app) === false) deadlines.forget(app);
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
       if (!signal.aborted && errors.isNew(message, app))
@@ -334,20 +273,8 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     }
   }
 
-  function forgetIfUnnamed(app: string): void {
-    if (records?.apps()?.includes(app) ?? true) return;
-    coverage.remove(app);
-    moved.delete(app);
-  }
-
-  /** Records that Consul has accepted a lease for these apps, which was sent at `sentAt`. */
   function noteAccepted(named: LeasedApps, sentAt: number): void {
-    updateDeadlines();
-    renewals = { since: isHeld() ? renewals.since : time.now(), at: Math.max(renewals.at, sentAt) };
-    updateDeadlines();
-    coverage.replace(named, sentAt);
-    updateDeadlines();
-    for (const [app, { validAt }] of coverage.apps) if (validAt < sentAt) void locate(app, sentAt);
+    for (const app of deadlines.noteRenewal(named, sentAt)) void locate(app, sentAt);
   }
 
   /** Until the records are known, an app keeps its term and the slave that was added last. */
@@ -376,7 +303,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const named = describeApps(apps);
     // Store new apps on disk first, because Consul may apply the write without responding.
     if (coverage.add(named, sentAt)) {
-      updateDeadlines();
+      deadlines.update();
       await persist(true);
     }
     counter += 1;
@@ -423,7 +350,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       // No slave can take an app over.
       const hadHandovers = handovers.apps().length > 0;
       handovers.nextLease().accepted();
-      updateDeadlines();
+      deadlines.update();
       if (hadHandovers) await persist(false);
       return true;
     }
@@ -483,7 +410,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     const closedAt = time.now();
     const asked = slavesToAsk(Number.POSITIVE_INFINITY);
     await Promise.all(asked.map((slave) => confirmations?.request(slave, new AbortController().signal)));
-    updateDeadlines();
+    deadlines.update();
     await persist(true);
     const unconfirmed = [...coverage.apps].flatMap(([app, { validAt }]) => (validAt < closedAt ? [app] : []));
     if (unconfirmed.length === 0) return;
@@ -500,15 +427,13 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
     },
     covers: (app) => coverage.apps.has(app),
     forbids,
-    isPaused: (app) => {
-      const { freezeAt, killAt } = deadlineOf(app);
-      return forbids(app) && Number.isFinite(freezeAt) && time.now() < killAt && !isHandedOver(app);
-    },
+    isPaused,
     interruptionOf: enforcer.interruptionOf,
     requestRestart: enforcer.requestRestart,
-    handovers: { ...handovers, stop: stopForHandover, whileFrozen },
+    handovers: { ...handovers, stop: stopForHandover, whileFrozen: deadlines.whileFrozen },
     run: async () => {
       if (delayMs > 0) await time.sleep(delayMs, signal);
+      const enforce = () => enforcer.enforce(deadlines.update(), deadlines.isOrdered);
       const enforceLoop = () => poll(enforce, { intervalMs: LEASE_CHECK_INTERVAL_MS, clock: time }, signal);
       await Promise.all([renewLoop(), confirmLoop(), enforceLoop()]);
     },
