@@ -15,9 +15,12 @@ const SLOW_START_PAUSE_MS = 1_000;
 /** A new database may be configured not to listen on its port, so the wait for that has a limit. */
 const NEW_DATABASE_WAIT_MS = 60_000;
 
-/** Whether a container without a baseline should accept clients. A backup job may use the same image. */
+/**
+ * Whether a container without a baseline should accept clients. A backup job may use the same image. On a
+ * slow server, Docker's own health check passes before the data is initialized.
+ */
 function isStartingDatabase({ health, runsDatabaseServer, startedAt }: Container): boolean {
-  if (health !== 'none') return health === 'starting';
+  if (health === 'starting') return true;
   return Boolean(runsDatabaseServer) && Date.now() - startedAt.getTime() < NEW_DATABASE_WAIT_MS;
 }
 

@@ -112,27 +112,29 @@ it.each(SERVERS)(
 );
 
 it.each([
-  ['waits for a new database server', true, 0, 'database'],
-  ['does not wait for a job that uses the image of a database', undefined, 0, undefined],
-  ['stops waiting for a server that never listens', true, 61_000, undefined],
-])(
-  'without a baseline or a health check, the startup check %s',
-  async (_, runsDatabaseServer, ageMs, expected) => {
-    const container = {
-      ...{
-        id: 'db',
-        service: 'db',
-        health: 'none',
-        runsDatabaseServer,
-        startedAt: new Date(Date.now() - ageMs),
-      },
-      exposedPorts: [26257],
-      networks: { default: '127.0.0.77' },
-    };
-    const checks = createStartupChecks({ checkHealthNow: async () => false }, undefined, signal);
-    expect(await checks(container as unknown as Container)).toBe(expected);
-  },
-);
+  ['waits for a new database server', 'none', true, 0, 'database'],
+  [
+    'waits for a server that Docker reports as healthy during its initialization',
+    'healthy',
+    true,
+    0,
+    'database',
+  ],
+  ['does not wait for a job that uses the image of a database', 'none', undefined, 0, undefined],
+  ['stops waiting for a server that never listens', 'none', true, 61_000, undefined],
+])('without a baseline, the startup check %s', async (_, health, runsDatabaseServer, ageMs, expected) => {
+  const container = {
+    id: 'db',
+    service: 'db',
+    health,
+    runsDatabaseServer,
+    startedAt: new Date(Date.now() - ageMs),
+    exposedPorts: [26257],
+    networks: { default: '127.0.0.77' },
+  };
+  const checks = createStartupChecks({ checkHealthNow: async () => false }, undefined, signal);
+  expect(await checks(container as unknown as Container)).toBe(expected);
+});
 
 it('a timeout names the container that does not respond, and not one whose last probe it aborted', async () => {
   let hasResponded = false;
