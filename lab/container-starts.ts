@@ -1,7 +1,8 @@
 import { mustExec } from './containers.ts';
 import { names } from './settings.ts';
 
-const LOG = '/run/lab-container-starts';
+/** Each process has its own file, because the follower of a killed run keeps writing. */
+const LOG = `/run/lab-container-starts-${process.pid}`;
 const FORMAT = ['project', 'service']
   .map((name) => `{{index .Actor.Attributes "com.docker.compose.${name}"}}`)
   .join(' ');

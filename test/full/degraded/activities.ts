@@ -44,6 +44,11 @@ async function prepareForStop({ master }: Placement) {
 
 export const IDLE: Activity = { name: 'while idle', run: async () => undefined };
 
+export const BACKUP: Activity = {
+  name: 'during a backup',
+  run: ({ deployment }) => deployment.covey('backup', deployment.name),
+};
+
 export const ACTIVITIES: Activity[] = [
   IDLE,
   {
@@ -77,8 +82,5 @@ export const ACTIVITIES: Activity[] = [
     starts: ({ service }) => [service, 'db'],
     holdsRequests: true,
   },
-  {
-    name: 'during a backup',
-    run: ({ deployment }) => deployment.covey('backup', deployment.name),
-  },
+  BACKUP,
 ];

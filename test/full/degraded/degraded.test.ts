@@ -18,7 +18,7 @@ import { type AppClient, GATEWAY } from '../../real-apps/client.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../../real-apps/deployment.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../../real-apps/miniflux/client.ts';
 import { WORDPRESS_HOST, wordpressClient } from '../../real-apps/wordpress/client.ts';
-import { ACTIVITIES, IDLE, type Placement } from './activities.ts';
+import { ACTIVITIES, BACKUP, IDLE, type Placement } from './activities.ts';
 import { CONDITIONS, IDLE_CONDITIONS } from './conditions.ts';
 import { plainProjectOf, removePlainCopy, startPlainCopy } from './plain-compose.ts';
 import {
@@ -99,7 +99,12 @@ beforeAll(async () => {
   // Miniflux starts first and alone. During a slow initialization, PostgreSQL's health check passes
   // too early, and Miniflux exits until the database listens.
   for (const app of APPS.toReversed()) await startWithCovey(app);
-  await Promise.all(APPS.flatMap((app) => APP_NODES.map((node) => startWithCompose(app, node))));
+  // The first backup uploads the images, which would take much longer than any condition.
+  const backedUp = CELLS.some(({ activity }) => activity === BACKUP) ? APPS : [];
+  await Promise.all([
+    ...APPS.flatMap((app) => APP_NODES.map((node) => startWithCompose(app, node))),
+    ...backedUp.map(({ deployment }) => deployment.covey('backup', deployment.name)),
+  ]);
   containerStarts = cleanup.use(await recordContainerStarts(NODES));
   await mkdir(RESULTS_DIR);
   await report(TABLE_HEAD);
