@@ -59,7 +59,7 @@ async function addToHistory(
       light: true,
       output: isKilled
         ? `covey stopped the app because ${node} had lost its lease, and has started it again.`
-        : `covey paused the app for ${formatDuration(until - since)}, because ${node} could not renew its lease in time. No container was restarted.`,
+        : `covey paused the app for ${formatDuration(Math.max(until - since, 1_000))}, because ${node} could not renew its lease in time. No container was restarted.`,
     };
     await updateHistory({ kv, logger, app }, (history) => withOperation(history, interruption));
   } catch (thrown) {
