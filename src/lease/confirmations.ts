@@ -2,23 +2,15 @@
 // slave takes it over automatically, and with each confirmation it promises not to do so during the
 // app's term.
 
-import { z } from 'zod';
 import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { QuietPeriod } from './coverage.ts';
+import type { StoredLease } from './file.ts';
 import { LEASE_SLOW_TIMEOUT_MS } from './timing.ts';
 
-/**
- * For each slave: its epoch, when the request for its last confirmation was sent, and when the first
- * confirmation of that epoch arrived. Version 0.4.0 does not store `since`.
- */
-export const confirmationsSchema = z.record(
-  z.string(),
-  z.object({ at: z.number(), epoch: z.string(), since: z.number().optional() }),
-);
-type StoredConfirmations = z.output<typeof confirmationsSchema>;
+type StoredConfirmations = NonNullable<StoredLease['confirmations']>;
 
 /** Asks a slave to confirm this node's lease. Returns the epoch: see `LeaseObserver.confirm`. */
 export type RequestConfirmation = (slave: string, signal: AbortSignal) => Promise<string>;

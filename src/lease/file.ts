@@ -2,7 +2,15 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Logger } from '../lib/logger.ts';
 import { logStateLoss, openStateFile, type StateFile } from '../lib/state-file.ts';
-import { confirmationsSchema } from './confirmations.ts';
+
+/**
+ * For each slave: its epoch, when the request for its last confirmation was sent, and when the first
+ * confirmation of that epoch arrived. Version 0.4.0 does not store `since`.
+ */
+const confirmationsSchema = z.record(
+  z.string(),
+  z.object({ at: z.number(), epoch: z.string(), since: z.number().optional() }),
+);
 
 /** The lease state that a peer needs after a restart, when Consul may be unreachable. */
 const storedLeaseSchema = z.object({
