@@ -3,7 +3,7 @@ import { must } from '../../e2e/support.ts';
 import { GATEWAY } from '../../real-apps/client.ts';
 import type { Deployment } from '../../real-apps/deployment.ts';
 
-export interface TestedApp {
+interface TestedApp {
   deployment: Deployment;
   /** The service that the client talks to, and its image. The other service is `db`. */
   service: string;

@@ -77,6 +77,7 @@ async function setUpConflicts({
       nodes: () => [],
       isConsulReachable: () => true,
       consulHasLeader: () => true,
+      lease: () => undefined,
       follows: () => new Map(),
       backups: () => undefined,
       async *changes() {
