@@ -122,19 +122,30 @@ async function expectFailover(title: string, fault: (node: NodeName) => Promise<
   return master;
 }
 
-it.each([
-  ['the store stalls', 10, faults.hangStore, faults.resumeStore],
-  ['Docker stalls', 20, faults.hangDocker, faults.resumeProcesses],
-])('restarts nothing if %s for %i s', async (title, seconds, stall, resume) => {
+it('restarts nothing and fails no request if the store stalls for 10 s', async () => {
   const { master } = await protect();
   const before = await reader.containers();
-  await reader.expectNoFailedRequest(title, async () => {
-    await stall(master);
+  await reader.expectNoFailedRequest('the store stalls', async () => {
+    await faults.hangStore(master);
     // The duration is the fault.
-    await sleep(seconds * 1_000);
-    await resume(master);
+    await sleep(10_000);
+    await faults.resumeStore(master);
     await waitUntilHealthy(master);
   });
+  expect(await reader.containers()).toEqual(before);
+  expect(await record(APP)).toMatchObject({ master });
+});
+
+// Requests can fail meanwhile, as under Compose, because Docker resolves the name of the database.
+it('restarts nothing if Docker stalls for 20 s', async () => {
+  const { master } = await protect();
+  const before = await reader.containers();
+  await faults.hangDocker(master);
+  // The duration is the fault.
+  await sleep(20_000);
+  await faults.resumeProcesses(master);
+  await waitUntilHealthy(master);
+  await eventually(read, () => true);
   expect(await reader.containers()).toEqual(before);
   expect(await record(APP)).toMatchObject({ master });
 });
