@@ -46,7 +46,18 @@ const hostOf = ({ name }: OverloadApp) => `${name}.lab`;
 /** Builds and deploys a new release with the defaults of `covey up`. Throws if that fails. */
 export async function deployRelease(app: OverloadApp): Promise<void> {
   const { name, master, slave } = app;
-  const flags = ['--domain', hostOf(app), '--master', master, '--slave', slave, '--yes', '--wait'];
+  const flags = [
+    '--name',
+    name,
+    '--domain',
+    hostOf(app),
+    '--master',
+    master,
+    '--slave',
+    slave,
+    '--yes',
+    '--wait',
+  ];
   await execOn(slave, ['sh', '-ec', UP, 'sh', `/tmp/${name}`, COMPOSE_FILE, dockerfile(), ...flags]);
 }
 
