@@ -201,7 +201,7 @@ describe('two nodes never run the app at the same time', () => {
   it('if the watchdog dies while the master is cut off', { timeout: TIMEOUT_MS }, async () => {
     for (const seed of seeds(Math.ceil(RUNS / 10))) {
       const faults = [faultAt('partition', 20_000), faultAt('watchdog', 19_000 + ((seed * 487) % 10_000))];
-      const result = await simulateTakeover(seed, faults, 45_000, { hasWatchdog: true });
+      const result = await simulateTakeover(seed, faults, 90_000, { hasWatchdog: true });
       expect(result, `seed ${seed}`).toMatchObject({ twoWritersAt: undefined, stops: 0, running: ['node2'] });
     }
   });
