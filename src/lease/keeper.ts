@@ -393,32 +393,30 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
 
   /** Returns whether Consul has recorded that the peer stops while its apps keep running. */
   async function recordShutdown(): Promise<boolean> {
-    const deadline = startDeadline(time, LEASE_SLOW_TIMEOUT_MS, new AbortController().signal);
-    let isRecorded = false;
     // Retry, because a renewal that was in flight may change the index.
-    while (!isRecorded && isHeld() && !deadline.signal.aborted) {
+    while (isHeld()) {
+      const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, new AbortController().signal);
       // The caller handles the failure of all attempts.
-      isRecorded = await renew([...coverage.apps.keys()], false, deadline.signal).catch(() => false);
-      if (!isRecorded) await time.sleep(LEASE_RENEW_RETRY_MS, deadline.signal);
+      const isRecorded = await renew([...coverage.apps.keys()], false, deadline.signal).catch(() => false);
+      deadline.done();
+      if (isRecorded) return true;
+      await time.sleep(LEASE_RENEW_RETRY_MS, new AbortController().signal);
     }
-    deadline.done();
-    return isRecorded;
+    return false;
   }
 
-  /** Gives the next peer a full term to start in. Without a watchdog, nothing else would freeze the apps. */
+  /** Gives the next peer a full term to start in. Without a watchdog, nothing would freeze the apps in time. */
   async function leaveGuarded(): Promise<void> {
-    const closedAt = time.now();
+    logger.warn(
+      'Apps with automatic failover pause unless the peer is back soon, because it cannot record its shutdown in Consul',
+    );
     const asked = slavesToAsk(Number.POSITIVE_INFINITY);
     await Promise.all(asked.map((slave) => confirmations?.request(slave, new AbortController().signal)));
     deadlines.update();
     await persist(true);
-    const unconfirmed = [...coverage.apps].flatMap(([app, { validAt }]) => (validAt < closedAt ? [app] : []));
-    if (unconfirmed.length === 0) return;
-    logger.warn(
-      'Apps with automatic failover pause until the peer is back, because it can report its shutdown neither to Consul nor to their slaves',
-    );
-    if (watchdog?.appliedAt() === undefined && !(await deps.freeze(unconfirmed)))
-      await enforcer.stop(unconfirmed, HANDOVER_GRACE_SECONDS);
+    const apps = [...coverage.apps.keys()];
+    if (watchdog?.appliedAt() === undefined && !(await deps.freeze(apps)))
+      await enforcer.stop(apps, HANDOVER_GRACE_SECONDS);
   }
 
   return {

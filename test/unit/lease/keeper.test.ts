@@ -509,9 +509,12 @@ describe('a peer that shuts down', () => {
     expect(actions).toEqual([]);
   });
 
-  it('freezes its apps if it can update neither its lease nor a watchdog', async () => {
+  it.each<[string, Partial<LeaseKeeperDeps>]>([
+    ['without a slave', {}],
+    ['although its slave confirms the lease', { confirm: async () => 'epoch' }],
+  ])('freezes its apps if it has neither Consul nor a watchdog, %s', async (_, more) => {
     running.add('a');
-    const keeper = startPeer(['a']);
+    const keeper = startPeer(['a'], 'boot 1', more);
     await time.runTo(10_000);
     isPartitioned = true;
     const closing = keeper.close();
