@@ -30,6 +30,9 @@ const STOP_WHEN_UNREACHABLE_MS = 5_000;
  */
 const STOP_WITHOUT_LEADER_MS = 9_000;
 
+/** After a pause of this node, the times above have passed without a chance to reach the leader. */
+const MIN_FAILED_CHECKS = 3;
+
 const STOP_GRACE_SECONDS = 2;
 
 /**
@@ -56,6 +59,8 @@ interface StartedApp {
   index: number | undefined;
   /** When Consul's leader last confirmed the state of the operation. */
   confirmedAt: number;
+  /** The checks that have not reached the leader since. */
+  failedChecks: number;
   isStopped: boolean;
   isLogged: boolean;
   /** The operation has run a script of the release. */
@@ -116,6 +121,7 @@ export function createUncommittedGuard(deps: {
     const state = await readOperationState(app, entry, signal);
     if (signal.aborted || started.get(app) !== entry) return;
     if (state.isFromLeader) entry.confirmedAt = queriedAt;
+    entry.failedChecks = state.isFromLeader ? 0 : entry.failedChecks + 1;
     if (state.isOver) {
       const needsRestart = entry.isStopped && masterOfViewedApp(state.app) === node;
       // `start` uses this node's view of the records, which lags slightly behind the leader.
@@ -123,7 +129,7 @@ export function createUncommittedGuard(deps: {
       if (isDone && started.get(app) === entry) started.delete(app);
       return;
     }
-    const unconfirmedMs = time.now() - entry.confirmedAt;
+    const unconfirmedMs = entry.failedChecks < MIN_FAILED_CHECKS ? 0 : time.now() - entry.confirmedAt;
     const decision = decideReconciliation({
       node,
       app: state.app,
@@ -163,6 +169,7 @@ export function createUncommittedGuard(deps: {
         by,
         index: viewedApp?.index,
         confirmedAt: time.now(),
+        failedChecks: 0,
         isStopped,
         isLogged: false,
         isScripted,

@@ -30,6 +30,8 @@ let isPartitioned: boolean;
 let reached: string[];
 /** Requests to Consul neither succeed nor fail. */
 let hangs: boolean;
+/** The time that has passed while the node did not run. */
+let pausedMs: number;
 let isRunning: boolean;
 let startSucceeds: boolean;
 let starting: Promise<void> | undefined;
@@ -41,6 +43,7 @@ const seconds = () => Math.floor(time.now() / 1000);
 
 beforeEach(() => {
   time = createVirtualTime();
+  pausedMs = 0;
   recorded = app(APP, 'n1');
   viewed = recorded;
   [isPartitioned, hangs, isRunning, startSucceeds, isCommitted] = [false, false, true, true, false];
@@ -65,7 +68,7 @@ beforeEach(() => {
       done.push(`${seconds()} stop ${apps.join()} within ${graceSeconds}`);
       return { ran: [...apps], failed: [] };
     },
-    time,
+    time: { ...time, now: () => time.now() + pausedMs },
     logger: { error: (_fields: object, text: string) => errors.push(text), debug: () => undefined } as never,
   });
   const restart = async (name: string) => {
@@ -105,6 +108,18 @@ describe('an app that a move has started before its commit', () => {
     isRunning = true;
     await time.runTo(61_000);
     expect(done).toHaveLength(2);
+  });
+
+  it.each([
+    ['keeps running if Consul responds soon', 12_500, []],
+    ['is stopped if Consul stays unreachable', undefined, ['13 stop shop_m.1 within 2']],
+  ])('after a pause of this node, %s', async (_, until, expected) => {
+    uncommitted.step(APP, 'n3', start, false);
+    await time.runTo(10_500);
+    pausedMs = 9_000;
+    partition(until === undefined ? {} : { until });
+    await time.runTo(60_000);
+    expect(done).toEqual(expected);
   });
 
   it('is stopped in time if requests to Consul hang', async () => {
