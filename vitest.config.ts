@@ -6,7 +6,9 @@ import { SlowestFirst } from './test/slowest-first.ts';
  * The end-to-end tests that `npm test` runs. They cover the README's guarantees, as listed in
  * docs/design/testing.md.
  */
-const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'deploy'].map((name) => `test/e2e/${name}.test.ts`);
+const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'up/pause', 'deploy'].map(
+  (name) => `test/e2e/${name}.test.ts`,
+);
 
 /**
  * The end-to-end tests that `npm run test:full` adds, within its two hours. The others run only in
@@ -25,6 +27,7 @@ const FULL = [
   'full/membership',
   'full/uncommitted',
   'full/up/history',
+  'full/up/late-lease',
   'full/upgrade-0.3.0',
   'full/upgrade-0.4.0',
 ].map((name) => `test/${name}.test.ts`);

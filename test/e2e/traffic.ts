@@ -12,15 +12,22 @@ const REQUEST_TIMEOUT_MS = 40_000;
 /**
  * Requests a page repeatedly through each of `nodes`. `end` stops the clients and returns the
  * failures and the number of successful requests per node.
+ * @param ca the root certificate with which the requests use HTTPS
  */
-export function startTraffic(host: string, path: string, nodes: readonly string[] = NODES) {
+export function startTraffic(host: string, path: string, nodes: readonly string[] = NODES, ca?: string) {
   const controller = new AbortController();
   const failed: string[] = [];
   const served: Record<string, number> = {};
   const runClient = async (node: string): Promise<void> => {
     const via = await address(node);
     while (!controller.signal.aborted) {
-      const outcome = await requestSite({ via, host, path, within: REQUEST_TIMEOUT_MS }).then(
+      const outcome = await requestSite({
+        via,
+        host,
+        path,
+        within: REQUEST_TIMEOUT_MS,
+        ...(ca && { ca }),
+      }).then(
         ({ status }) => String(status),
         (error: unknown) => String(error),
       );
