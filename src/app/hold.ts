@@ -7,7 +7,7 @@ import { HOLD_PREFIX } from './keys.ts';
  * for a cutover. Only the running operation writes it, under the app's lock. The receiving node
  * must be ready before any node sends to it, so a hold passes through these states:
  *
- * - `preparing` (moves only): `node` holds the requests that reach it. Other nodes route as usual.
+ * - `preparing` (moves and failovers): `node` holds the requests that reach it. Other nodes route as usual.
  * - `held`: all nodes send the app's requests to `node`, which holds them. `from` forwards any that
  *   still reach it.
  * - `returning` (a move is being undone): `from` serves again. Other nodes route as in `held`.

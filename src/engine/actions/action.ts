@@ -19,6 +19,8 @@ export interface HoldRequest extends Pick<Hold, 'node' | 'from' | 'longer' | 'ne
   isAdaptive?: boolean | undefined;
   /** The app serves no requests. The hold only lets its containers reach the sites in `next`. */
   isDown?: boolean | undefined;
+  /** The other nodes have routed the app's requests to another node than `node` so far. */
+  changesMaster?: boolean | undefined;
 }
 
 /** The dependencies of the steps that run on the coordinator. The operation's app is locked. */

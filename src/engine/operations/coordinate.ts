@@ -147,7 +147,10 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   };
 
   const coordinatorDeps: CoordinatorDeps = {
-    hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
+    hold: (ends, signal) => {
+      const changesMaster = existing !== undefined && existing.record.master !== ends.node;
+      return hold.begin({ ...ends, changesMaster }, existing?.index ?? NO_RECORD_GENERATION, signal);
+    },
     measureBaseline: (node, target, signal) => {
       const action = { kind: 'baseline', ...target } as const;
       const step = { id: `baseline@${node}`, node, title: 'probe the app', afterCommit: false, action };

@@ -124,9 +124,13 @@ export function createRequestHold(
   };
 
   return {
-    begin: async ({ node, from, longer: stopSeconds = 0, next, isAdaptive, isDown }, generation, signal) => {
+    begin: async (request, generation, signal) => {
+      const { node, from, longer: stopSeconds = 0, next, isAdaptive, isDown, changesMaster } = request;
       if (isDown) {
         active = { node, from, next };
+        // A node rejects forwarded requests until it has applied the hold.
+        if (changesMaster)
+          await findUnconfirmed(await write(active, 'preparing', signal), [node], [], signal);
         // Most apps start without their sites, so a node that does not confirm them is no error.
         await findUnconfirmed(await write(active, 'held', signal), [node], [], signal);
         return;

@@ -131,6 +131,12 @@ it('the hold of an app that is down is not timed, and continues if the master do
   expect(held.endOps('open')).toEqual([{ op: 'set', key: KEY, value }]);
 });
 
+it('a failover reroutes requests only once the new master holds them, because the old one may return', async () => {
+  const { held, did } = cluster();
+  await held.begin({ ...redeploy, next: '{}', isDown: true, changesMaster: true }, 5, signal);
+  expect(did).toEqual(['preparing', 'n1 preparing', 'held', 'n1 held']);
+});
+
 it('a redeploy holds requests without preparation and without querying other nodes', async () => {
   const { held, did, warnings } = cluster({ n3: { held: 'silent' } });
   await held.begin(redeploy, 5, signal);
