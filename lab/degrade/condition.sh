@@ -59,20 +59,26 @@ remove_cgroup() {
 run_in() { sh -c 'echo $$ > "$0/cgroup.procs" && exec "$@"' "$@"; }
 
 # Only the machine's own cgroup is written, so the nested ones keep their state.
-pause() {
+freeze_machine() {
   if is_v2; then
     override "$(cgroup_of freezer)/cgroup.freeze" 1
   else
     override "$(cgroup_of freezer)/freezer.state" FROZEN
   fi
+}
+
+pause() {
+  freeze_machine
   wait_for_end
 }
 
+# The network returns before the processes, because a VM that resumes loses none of its own packets.
 pause_silently() {
   prepare_iptables
+  freeze_machine
   add_rule PREROUTING -i eth0 -j DROP
   add_rule POSTROUTING -o eth0 -j DROP
-  pause
+  wait_for_end
 }
 
 # run_loops COUNT PERL_CODE: runs each copy of the code in a cgroup of its own, like a container.
