@@ -151,7 +151,11 @@ export function waitingForStalledNodes(deps: StalledNodeDeps, performer: Perform
     },
     undo: (step, result, options) =>
       whileReachable([step.node], urgent, options, (signal) =>
-        performer.undo(step, result, { ...options, signal }),
+        performer.undo(step, result, { ...options, signal }).catch((thrown: unknown) => {
+          // The app is down while a later step of the undo waits for the same node.
+          if (asCoveyError(thrown).reason === 'no-response') lost.add(step.node);
+          throw thrown;
+        }),
       ),
   };
 }

@@ -22,6 +22,8 @@ interface Scenario {
   isDisconnected?: boolean;
   isKernelUp?: boolean;
   live?: string[];
+  /** Whether an undo on the silent node fails before the steps run. */
+  followsUndo?: boolean;
 }
 
 /** Runs the steps, and returns the outcome with its time in seconds. */
@@ -48,13 +50,17 @@ async function run(steps: Step[], scenario: Scenario): Promise<{ outcome: string
         signal.throwIfAborted();
         if (isDisconnected) throw new CoveyError('unavailable', 'Cannot connect.', { reason: 'no-response' });
       },
-      undo: async () => undefined,
+      undo: async () => {
+        throw new CoveyError('unavailable', 'Cannot connect.', { reason: 'no-response' });
+      },
     },
   );
   const reports: string[] = [];
   const { signal } = new AbortController();
   const options = { signal, report: (detail: string) => void reports.push(detail), results: new Map() };
   async function runAll(): Promise<string> {
+    if (scenario.followsUndo)
+      await expect(performer.undo(stepOn(silentNode), null, options)).rejects.toThrow('Cannot connect.');
     for (const step of steps) await performer.run(step, options);
     return 'done';
   }
@@ -139,6 +145,12 @@ it.each<[string, Step[], Scenario, string]>([
     'a node that was down before the operation',
     [stepOn('target')],
     { silent: ['target', 99], isDisconnected: true, live: [] },
+    '3 s: Cannot connect.',
+  ],
+  [
+    'a node that an undo could not reach, so that another peer can continue the undo',
+    [stepOn('target', { kind: 'stop' })],
+    { silent: ['target', 99], isDisconnected: true, followsUndo: true },
     '3 s: Cannot connect.',
   ],
   [
