@@ -262,7 +262,9 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
       deadlines.noteLocation(app, location, renewedAt);
       const isGone = location === 'moved' && (await enforcer.stop([app], 0)).length > 0;
       // Outdated records would make the next lease cover the app as a new one.
-      if (isGone && records.apps()?.includes(app) === false) deadlines.forget(app);
+      if (signal.aborted || !isGone || records.apps()?.includes(app) !== false) return;
+      deadlines.forget(app);
+      await persist(true);
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
       if (!signal.aborted && errors.isNew(message, app))

@@ -315,6 +315,15 @@ describe('after a gap in the renewals', () => {
     expect(steps()).toEqual(['freeze a', 'thaw a']);
   });
 
+  it('an app that has failed over is removed from the stored lease, so that no later peer kills it', async () => {
+    const apps = ['a'];
+    await runAndCutOff(apps);
+    locations.set('a', 'moved');
+    apps.pop();
+    await reconnectAt(30_000, 10_000);
+    expect(stored).toMatchObject({ apps: [], watched: [] });
+  });
+
   it('an app whose failover was turned off meanwhile continues', async () => {
     const apps = ['a'];
     const keeper = await runAndCutOff(apps);
