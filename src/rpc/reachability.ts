@@ -20,8 +20,8 @@ export function isMachineReachable(address: string, port: number, timeoutMs = 1_
 
 /** Like `isMachineReachable`, for a node's peer port. Returns true if its address is unknown. */
 export async function isNodeReachable({ address, port }: PeerDirectory, node: string): Promise<boolean> {
-  // A call to the node reports why it has no address.
-  const found = await address(node).catch(() => undefined);
+  // A failed lookup says nothing about the machine, so it must not make a step give the node up.
+  const found = await address(node).catch(() => undefined); // the step's own call reports the error
   return found === undefined || (await isMachineReachable(found, port));
 }
 

@@ -288,8 +288,9 @@ export async function simulateTakeover(
     keeper = instance;
 
     function runThread(first: AcceptedRenewal, signal: AbortSignal): Promise<void> {
+      // Like `transact` in renewal-thread-main.ts, a failed request resolves to undefined.
       const inThread = <T>(request: () => Promise<T>) =>
-        after(send(request, undefined), 'pause').catch(() => undefined);
+        after(send(request, undefined), 'pause').catch(() => undefined); // the thread then stops renewing
       const deps: StallRenewalDeps = {
         read: async (key) => {
           const entry = await inThread(() => kv.get(key));

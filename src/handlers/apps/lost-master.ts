@@ -19,8 +19,8 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
  * an app with automatic failover, it also waits until the master's lease has expired.
  *
  * Call the check before the operation, whose recovery abandons unfinished steps on the master, and
- * again under the lock, because the master may have changed or renewed its lease. Each master's peer is queried only once, and
- * one that is in `live` is not queried.
+ * again under the lock, because the master may have changed or renewed its lease. Each master's peer is
+ * queried only once, and one that is in `live` is not queried.
  * @throws CoveyError `refused`, from the check, if the app still runs on its master
  */
 export function createLostMasterCheck(
