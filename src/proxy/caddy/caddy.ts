@@ -25,7 +25,13 @@ import { serializeCaddyConfig } from './json.ts';
 import { withManagedCertificates } from './managed.ts';
 import { createOffloadCertificate } from './offloaded.ts';
 import { CADDY_UPSTREAMS_PATH, parseUpstreamRequests, type UpstreamRequests } from './requests.ts';
-import { type CaddySocketPaths, caddyNotListening, createCaddySockets, newSocketSlot } from './sockets.ts';
+import {
+  type CaddySocketPaths,
+  caddyNotListening,
+  createCaddySockets,
+  newSocketSlot,
+  type SocketSlot,
+} from './sockets.ts';
 import { wildcardsAcceptingCertificates, withLoadedCertificates } from './wildcards.ts';
 
 /** For comparison, Caddy loads a configuration with 2,000 sites in half a second. */
@@ -194,6 +200,22 @@ export function createCaddy({
     return withLoadedCertificates(restricted, await loadWildcardCertificates(wildcards));
   };
 
+  /** Resolves once new connections reach the servers that are being loaded. Errors: those of `load`. */
+  const switchSockets = async (slot: SocketSlot, addresses: readonly string[], load: Promise<void>) => {
+    const responded = new AbortController();
+    const stopWaiting = () => responded.abort();
+    load.then(stopWaiting, stopWaiting);
+    try {
+      // Caddy responds only after the old servers have shut down. The new ones serve much earlier.
+      if (addresses.length > 0) return await sockets.switchWhenOpen(slot, addresses, responded.signal);
+    } catch {
+      // The lines below make the same switch later, and report why it is impossible.
+    }
+    await load;
+    if (!(await sockets.areOpen(addresses))) throw caddyNotListening();
+    sockets.switchTo(slot);
+  };
+
   const send = async (desired: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
     const { hasIdleLimits } = await prepared;
     const trustedProxies = trusted();
@@ -213,22 +235,7 @@ export function createCaddy({
     const complete = withLoadedCertificates(await withCertificates(config, desired), offloadCertificates);
     const payload = { type: 'application/json', text: serializeCaddyConfig(complete) };
     const loadResponse = callCaddyAdmin(paths.admin, '/load', signal, payload).then(assertCaddyAccepted);
-    const polling = new AbortController();
-    let isSwitched = false;
-    // Caddy responds only after the old servers have shut down. The new ones serve much earlier.
-    const opened = sockets.waitUntilOpen(addresses, AbortSignal.any([signal, polling.signal])).then(() => {
-      sockets.switchTo(slot);
-      isSwitched = true;
-    });
-    try {
-      await (addresses.length > 0 ? Promise.race([loadResponse, opened]) : loadResponse);
-    } finally {
-      polling.abort();
-    }
-    if (!isSwitched) {
-      if (!(await sockets.areOpen(addresses))) throw caddyNotListening();
-      sockets.switchTo(slot);
-    }
+    await switchSockets(slot, addresses, loadResponse);
     served = config;
     oldServersClosed = loadResponse.catch((thrown) => onLost(asCoveyError(thrown)));
   };

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { renameSync, rmSync, symlinkSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
+import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { pollFor } from '../../lib/retry.ts';
 
 /**
  * The number that identifies the sockets of one configuration. Each configuration gets new sockets,
@@ -20,20 +20,33 @@ export interface CaddySockets {
   /** Removes the sockets of all slots except these. */
   clear(keep: readonly SocketSlot[]): Promise<void>;
   /**
-   * Resolves once Caddy listens on all of these addresses.
-   * @throws CoveyError `unavailable` if the signal aborts
+   * Starts a process that routes new connections to this slot as soon as Caddy listens on all of these
+   * addresses. The previous servers have only a short time left by then, and the event loop may be
+   * blocked for longer. Errors: those of `runCommand`.
    */
-  waitUntilOpen(addresses: readonly string[], signal: AbortSignal): Promise<void>;
+  switchWhenOpen(slot: SocketSlot, addresses: readonly string[], signal: AbortSignal): Promise<void>;
   /** Whether Caddy listens on all of these addresses now. */
   areOpen(addresses: readonly string[]): Promise<boolean>;
-  /**
-   * Routes new connections to this slot. The call is synchronous because the previous servers have
-   * only a short time left, and on a busy machine each turn of the event loop uses some of it.
-   */
+  /** Routes new connections to this slot. */
   switchTo(slot: SocketSlot): void;
 }
 
-const POLL_INTERVAL_MS = 3;
+/** Its arguments are two pairs of a symlink and its target, and then the sockets to wait for. */
+const SWITCH_PROGRAM = `
+  use Socket;
+  my ($parent, %targets) = (getppid, splice @ARGV, 0, 4);
+  for my $path (@ARGV) {
+    socket my $socket, AF_UNIX, SOCK_STREAM, 0 or die $!;
+    until (connect $socket, pack_sockaddr_un $path) {
+      exit 1 if getppid != $parent;
+      select undef, undef, undef, 0.002;
+    }
+  }
+  $SIG{TERM} = 'IGNORE';
+  for my $link (keys %targets) {
+    unlink "$link.next";
+    symlink $targets{$link}, "$link.next" and rename "$link.next", $link or die $!;
+  }`;
 
 /**
  * Returns an unused slot. A counter would not do, because Caddy may restart with an older
@@ -76,18 +89,19 @@ export function createCaddySockets({
   links,
   seen: containerDirectory = dirname(http),
 }: CaddySocketPaths): CaddySockets {
-  const areOpen = async (addresses: readonly string[]) => {
+  const socketsOf = (addresses: readonly string[]): string[] => {
     const names = new Set(addresses.flatMap((address) => /([^/|]+\.sock)(\|\d+)?$/.exec(address)?.[1] ?? []));
-    const results = await Promise.all([...names].map((name) => accepts(join(dirname(http), name))));
-    return results.every((each) => each);
+    return [...names].map((name) => join(dirname(http), name));
   };
-  const switchTo = (slot: SocketSlot) => {
-    replaceSymlink(join(containerDirectory, basename(socketInSlot(http, slot))), links.http);
-    replaceSymlink(join(containerDirectory, basename(socketInSlot(https, slot))), links.https);
-  };
+  const symlinksOf = (slot: SocketSlot): [link: string, target: string][] => [
+    [links.http, join(containerDirectory, basename(socketInSlot(http, slot)))],
+    [links.https, join(containerDirectory, basename(socketInSlot(https, slot)))],
+  ];
   return {
-    switchTo,
-    areOpen,
+    switchTo: (slot) => {
+      for (const [link, target] of symlinksOf(slot)) replaceSymlink(target, link);
+    },
+    areOpen: async (addresses) => (await Promise.all(socketsOf(addresses).map(accepts))).every(Boolean),
     clear: async (keep) => {
       const directory = dirname(http);
       for (const name of await readdir(directory)) {
@@ -96,10 +110,9 @@ export function createCaddySockets({
         if (slot && isOurs && !keep.includes(slot)) await rm(join(directory, name), { force: true });
       }
     },
-    waitUntilOpen: async (addresses, signal) => {
-      const check = async () => (await areOpen(addresses)) || undefined;
-      if (!(await pollFor(check, { intervalMs: POLL_INTERVAL_MS }, signal)))
-        throw caddyNotListening(signal.reason);
+    switchWhenOpen: async (slot, addresses, signal) => {
+      const paths = [...symlinksOf(slot).flat(), ...socketsOf(addresses)];
+      await runCommand('perl', ['-e', SWITCH_PROGRAM, '--', ...paths], { signal });
     },
   };
 }
@@ -120,17 +133,14 @@ function replaceSymlink(target: string, path: string): void {
   }
 }
 
-export function caddyNotListening(cause?: unknown): CoveyError {
+export function caddyNotListening(): CoveyError {
   return new CoveyError('unavailable', 'Caddy is not listening on its sockets.', {
-    cause,
     hint: 'Run `docker logs covey-caddy` on the node to find the cause.',
   });
 }
 
 /** Whether the socket accepts connections. */
-async function accepts(path: string): Promise<boolean> {
-  // A reload polls for its sockets until Caddy creates them, and a failed connection is expensive.
-  if (!existsSync(path)) return false;
+function accepts(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path, () => {
       socket.destroy();

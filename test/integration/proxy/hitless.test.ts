@@ -1,11 +1,14 @@
+import { spawnSync } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { readdir, readlink, rm, symlink } from 'node:fs/promises';
 import { Agent as HttpAgent, request as requestHttp } from 'node:http';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { until } from '../../../lab/run.ts';
+import { pauseProcess } from '../../support/pause-process.ts';
 import { BODY, caddyfileVersion, HOST, startStableNode } from './stable-site.ts';
 import type { Node } from './support.ts';
 
@@ -125,4 +128,28 @@ it("points HAProxy at Caddy's current sockets, even if a previous peer left stal
   // The sockets of previous configurations must not accumulate.
   const sockets = (await readdir(node.run)).filter((name) => name.startsWith('caddy-http.'));
   expect(sockets.length).toBeLessThanOrEqual(2);
+});
+
+it("serves requests if the peer's event loop is blocked until Caddy's previous servers have shut down", async () => {
+  await node.caddy.load(caddyfileVersion(200), signal);
+  const curl = [
+    '--silent',
+    '--max-time',
+    '5',
+    '--header',
+    `Host: ${HOST}`,
+    `127.0.0.1:${await node.port(80)}`,
+  ];
+  let body = 'no request was sent';
+  const blockAfterLoad = ({ request: call }) => {
+    if (call.path !== '/load') return;
+    call.once('finish', () => {
+      pauseProcess(2_000);
+      body = `${spawnSync('curl', curl).stdout}`;
+    });
+  };
+  subscribe('http.client.request.created', blockAfterLoad);
+  onTestFinished(() => void unsubscribe('http.client.request.created', blockAfterLoad));
+  await node.caddy.load(caddyfileVersion(201), signal);
+  expect(body).toBe(BODY);
 });

@@ -68,17 +68,17 @@ it('clear removes only the HTTP and TLS sockets of other slots', async () => {
   expect((await readdir(directory)).sort()).toEqual(left);
 });
 
-it('waits until all sockets of a configuration accept connections', async () => {
-  const { sockets, listen } = await setUp();
-  const addresses = ['unix//run/http.1.sock|0600', 'tcp/127.0.0.1:443', 'unix//run/https.1.sock|0600'];
-  await listen('http.1.sock');
-  await expect(sockets.waitUntilOpen(addresses, soon())).rejects.toMatchObject({
-    code: 'unavailable',
-    message: 'Caddy is not listening on its sockets.',
-  });
-  const opened = sockets.waitUntilOpen(addresses, AbortSignal.timeout(20_000));
-  await listen('https.1.sock');
-  await expect(opened).resolves.toBeUndefined();
+it('switches to a slot only once all its sockets accept connections', async () => {
+  const { sockets, listen, linkTargets } = await setUp();
+  const addresses = ['unix//run/http.2.sock|0600', 'tcp/127.0.0.1:443', 'unix//run/https.2.sock|0600'];
+  sockets.switchTo('1');
+  await listen('http.2.sock');
+  await expect(sockets.switchWhenOpen('2', addresses, soon())).rejects.toMatchObject({ code: 'timeout' });
+  expect(await linkTargets()).toEqual(to('1'));
+  const switched = sockets.switchWhenOpen('2', addresses, AbortSignal.timeout(20_000));
+  await listen('https.2.sock');
+  await switched;
+  expect(await linkTargets()).toEqual(to('2'));
 });
 
 it('names the symlink in the error if it cannot be created', async () => {
