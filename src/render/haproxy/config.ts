@@ -13,6 +13,7 @@ import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } 
 import { tunnelSections } from './node-tls.ts';
 import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
 import { portChannelSections, tunneledServers } from './port-tunnels.ts';
+import { rerouteSections } from './reroute.ts';
 import type { HaproxyDefinition } from './sections.ts';
 import { type HaproxySettings, haproxyDefaults } from './settings.ts';
 import { entryNodesOf } from './shared-hosts.ts';
@@ -99,6 +100,7 @@ export function renderHaproxy(input: HaproxyInput): string {
       .map((key) => renderHaproxySwarm(key, settings)),
   ].filter(hasContent);
   const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
+  const otherNodes = members.map(({ name }) => name).filter((name) => name !== input.node);
   const hasWildcards = [...apps, ...(input.swarm ?? [])].some(({ domains }) => domains.some(isWildcardHost));
   const balanced = [...apps, ...entryNodesOf(apps).values()]
     .filter(({ balance }) => balance)
@@ -123,6 +125,7 @@ export function renderHaproxy(input: HaproxyInput): string {
     ...tunnelSections(settings),
     ...new Set(parts.flatMap(({ channels = [] }) => channels.map(({ text }) => text))),
     ...members.flatMap((member) => nodeSections(member, input.node, settings)),
+    ...rerouteSections(otherNodes, settings),
     ...balanced.flatMap((app) => balanceSections(app, members, input.node, settings)),
     ...((input.swarm ?? []).some(({ domains }) => domains.length > 0) ? swarmSections() : []),
     ...parts.flatMap((part) => part.sections.map(({ text }) => text)),

@@ -2,6 +2,7 @@ import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRule
 import { bindsForIPv6 } from './binds.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
 import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, localCaddySocket } from './hold.ts';
+import { HTTP_HOST, IS_MAPPED, stripAwayPrefix, wildcardLookup } from './map-lookup.ts';
 import { nodeConnectionLines, tcpProxySections } from './node-connections.ts';
 import {
   httpNodeAuthentication,
@@ -10,13 +11,14 @@ import {
   NODE_TLS_LISTENER_ID,
   tunnelBackendRules,
 } from './node-tls.ts';
-import { OUTAGE_ERROR_LINES, outageFallbackLines, outagePageSocket } from './outage.ts';
+import { OUTAGE_ERROR_LINES } from './outage.ts';
 import {
   ABORT_ON_CLOSE_OPTION,
   formatHaproxyHost,
   formatHaproxySection,
   UNLIMITED_MAXCONN,
 } from './parts.ts';
+import { rerouteLines } from './reroute.ts';
 import { frontendFor } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 import { RELAY_HEADER, relaySocket } from './shared-hosts.ts';
@@ -124,20 +126,6 @@ const sendAway = (action: string, node: string): string[] => [
   stripAwayPrefix(action),
 ];
 
-const stripAwayPrefix = (action: string): string =>
-  `${action} set-var(txn.to) var(txn.to),bytes(${AWAY_BACKEND_PREFIX.length}) if { var(txn.to) -m beg ${AWAY_BACKEND_PREFIX} }`;
-
-const IS_MAPPED = '{ var(txn.to) -m found }';
-
-/**
- * Returns the rules that look up a host's wildcard if the map does not have the host itself.
- * @param host the sample expression of the host, in lower case
- */
-const wildcardLookup = (action: string, host: string, map: string): string[] => [
-  `${action} set-var(txn.wildcard) ${host},regsub(^[^.]+,*),map_str(${map}) unless ${IS_MAPPED}`,
-  `${action} set-var(txn.to) var(txn.wildcard) if { var(txn.wildcard) -m found }`,
-];
-
 /** Returns the `use_backend` lines: exact hosts, then the rules of apps, then wildcards. */
 function backendRules(scheme: 'http' | 'https', rules: readonly string[], hasWildcards: boolean): string[] {
   const mapped = `use_backend %[var(txn.to)]-${scheme} if ${IS_MAPPED}`;
@@ -156,9 +144,6 @@ const clientBinds = (port: number, ipv6: boolean): string[] =>
  * Caddy serves as `shop.example`.
  */
 const IS_HEALTH_CHECK = `{ req.fhdr(host,-1) -m reg ^[a-z0-9.-]+${CHECK_HOST_SUFFIX.replaceAll('.', '[.]')}$ }`;
-
-/** The sample expression of a request's host, without the final dot of an absolute name. */
-const HTTP_HOST = 'req.hdr(host),host_only,lower,rtrim(.)';
 
 /**
  * Renders the built-in HTTP frontend.
@@ -340,7 +325,7 @@ export function nodeSections(
   if (name === node) return localSections(backend, settings);
   const servers = (scheme: 'http' | 'https', mode: 'http' | 'tcp') => [
     ...nodeConnectionLines({ name, address }, { server: name, scheme, mode }, settings),
-    ...outageFallbackLines(name, outagePageSocket(settings.paths.run, scheme)),
+    ...rerouteLines(name, scheme, settings),
   ];
   return [
     formatHaproxySection(`backend ${backend}-http`, [

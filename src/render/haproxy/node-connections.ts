@@ -22,11 +22,12 @@ const HANDSHAKE_TIMEOUT = 'timeout connect 30s';
 const TCP_ATTEMPTS = 4;
 const TCP_ATTEMPTS_PER_HANDSHAKE = 2;
 
-/** The name is hashed because socket paths have a length limit. */
-function tcpProxySocket(node: string, { paths }: HaproxySettings): string {
-  const id = createHash('sha256').update(node).digest().toString('hex', 0, 6);
-  return `unix@${paths.run}/node-${id}.sock`;
-}
+/** Identifies a node in the path of a socket. The name is hashed because such paths have a length limit. */
+export const nodeSocketId = (node: string): string =>
+  createHash('sha256').update(node).digest().toString('hex', 0, 6);
+
+const tcpProxySocket = (node: string, { paths }: HaproxySettings): string =>
+  `unix@${paths.run}/node-${nodeSocketId(node)}.sock`;
 
 /**
  * Returns the server, timeout and retries of a backend whose traffic only one node can serve. The

@@ -20,14 +20,3 @@ export const OUTAGE_ERROR_LINES: readonly string[] = [
   `http-after-response set-status 503 if { status 502 } { res.hdr(${OWN_ERROR_HEADER}) -m found }`,
   `http-after-response del-header ${OWN_ERROR_HEADER} if { status 503 }`,
 ];
-
-/**
- * Returns the lines that follow a node's server. They send the last connection attempt to the
- * maintenance page. A health check would be faster, but could mark a busy node as down.
- */
-export const outageFallbackLines = (server: string, socket: string): string[] => [
-  `server :outage unix@${socket}`,
-  `use-server ${server} if TRUE`,
-  'balance first',
-  'option redispatch -1',
-];

@@ -2,7 +2,7 @@ import { cp, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
@@ -23,6 +23,11 @@ let master: Node;
 let web: Upstream;
 let hanging: Upstream;
 let outagePage: Awaited<ReturnType<typeof serveOutagePage>>;
+let viewWithUpOn: (node: string) => ReturnType<typeof viewOf>;
+const appliers: Record<string, ReturnType<typeof nodeApplier>> = {};
+
+const applyOn = async (node: string, masterOfUp: string) =>
+  expect(await appliers[node]?.apply(viewWithUpOn(masterOfUp), AbortSignal.timeout(60_000))).toEqual([]);
 
 const visit = (scheme: Scheme, app: string, path = '/') =>
   visitAt(entry.address, scheme, `${app}.test`, { path, timeoutMs: 20_000 });
@@ -43,27 +48,28 @@ beforeAll(async () => {
       'reverse_proxy 127.0.0.1:1\nhandle_errors {\nrespond "{err.status_code} {err.status_text}"\n}',
   };
   const nodes = Object.entries({ entry, master });
-  const view = viewOf({
-    apps: Object.entries(sites).map(([name, lines]) => ({
-      key: `app/${name}`,
-      modifyIndex: 1,
-      value: JSON.stringify({
-        repo_url: `https://git.example.com/${name}`,
-        branch: 'master',
-        master: 'master',
-        ip: master.address,
-        domains: [`${name}.test`],
-        caddyfile: `http://${name}.test, https://${name}.test {\n${lines}\n}`,
-      }),
-    })),
-    maintenance: [],
-    members: nodes.map(([name, { address }]) => ({ name, address })),
-  });
+  viewWithUpOn = (masterOfUp) =>
+    viewOf({
+      apps: Object.entries(sites).map(([name, lines]) => ({
+        key: `app/${name}`,
+        modifyIndex: masterOfUp === 'master' ? 1 : 2,
+        value: JSON.stringify({
+          repo_url: `https://git.example.com/${name}`,
+          branch: 'master',
+          master: name === 'up' ? masterOfUp : 'master',
+          ip: master.address,
+          domains: [`${name}.test`],
+          caddyfile: `http://${name}.test, https://${name}.test {\n${lines}\n}`,
+        }),
+      })),
+      maintenance: [],
+      members: nodes.map(([name, { address }]) => ({ name, address })),
+    });
   for (const [name, node] of nodes) {
     await writeFile(join(node.pages, 'index.html'), PAGE.body);
     const nodeTls = await requiredNodeTls(name, node.settings.state, join(entry.settings.state, 'ca'));
-    const applier = nodeApplier(name, node, node.settings.state, { nodeTls });
-    expect(await applier.apply(view, AbortSignal.timeout(60_000))).toEqual([]);
+    appliers[name] = nodeApplier(name, node, node.settings.state, { nodeTls });
+    await applyOn(name, 'master');
   }
   const storage = openCaddyStorage(join(entry.data, 'caddy'));
   outagePage = await serveOutagePage({ ...entry, storage, cache, logger: createLogger({ level: 'silent' }) });
@@ -138,6 +144,20 @@ it('requests wait for a master that drops all packets for 9.5 s, as a paused VM 
     await pause(9_500); // The duration of the pause.
   });
   expect(await responses).toMatchObject(schemes.map(() => ({ value: { status: 200 } })));
+});
+
+it('requests that wait for a lost master reach the new one after a failover', async () => {
+  onTestFinished(() => applyOn('entry', 'master'));
+  const waitingCount = async () => {
+    const statistics = await entry.runtime('show stat', AbortSignal.timeout(5_000));
+    return statistics.match(/^node-master-https?,BACKEND,\d+,\d+,1,/gm)?.length;
+  };
+  await whileMasterIsSilent(async () => {
+    const responses = Promise.allSettled(schemes.map((scheme) => visit(scheme, 'up')));
+    await expect.poll(waitingCount, { timeout: 5_000 }).toBe(2);
+    await applyOn('entry', 'entry');
+    expect(await responses).toMatchObject(schemes.map(() => ({ value: { status: 200 } })));
+  });
 });
 
 it('another node serves the page if the master keeps dropping all packets', async () => {

@@ -101,7 +101,7 @@ backend node-node2-http
     server node2 10.0.0.2:1080 send-proxy-v2
     timeout connect 3s
     retries 4
-    server :outage unix@/run/covey/outage-http.sock
+    server :reroute unix@/run/covey/reroute-15b18a724325-http.sock send-proxy-v2
     use-server node2 if TRUE
     balance first
     option redispatch -1
@@ -112,10 +112,43 @@ backend node-node2-https
     server node2 10.0.0.2:1443 send-proxy-v2
     timeout connect 3s
     retries 4
-    server :outage unix@/run/covey/outage-https.sock
+    server :reroute unix@/run/covey/reroute-15b18a724325-https.sock send-proxy-v2
     use-server node2 if TRUE
     balance first
     option redispatch -1
+
+frontend reroute-http
+    mode http
+    http-request set-var(txn.to) req.hdr(host),host_only,lower,rtrim(.),map_str(/var/lib/covey/haproxy/domains.map)
+    http-request set-var(txn.wildcard) req.hdr(host),host_only,lower,rtrim(.),regsub(^[^.]+,*),map_str(/var/lib/covey/haproxy/domains.map) unless { var(txn.to) -m found }
+    http-request set-var(txn.to) var(txn.wildcard) if { var(txn.wildcard) -m found }
+    http-request set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
+    maxconn 1000000
+    bind unix@/run/covey/reroute-15b18a724325-http.sock mode 600 accept-proxy name node-node2
+    use_backend %[var(txn.to)]-http if { var(txn.to) -m beg node- } !{ so_name,strcmp(txn.to) eq 0 }
+    default_backend outage-http
+
+frontend reroute-https
+    mode tcp
+    tcp-request inspect-delay 5s
+    tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(/var/lib/covey/haproxy/domains.map) if { req.ssl_hello_type 1 }
+    tcp-request content set-var(txn.wildcard) req.ssl_sni,lower,regsub(^[^.]+,*),map_str(/var/lib/covey/haproxy/domains.map) unless { var(txn.to) -m found }
+    tcp-request content set-var(txn.to) var(txn.wildcard) if { var(txn.wildcard) -m found }
+    tcp-request content set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
+    maxconn 1000000
+    bind unix@/run/covey/reroute-15b18a724325-https.sock mode 600 accept-proxy name node-node2
+    use_backend %[var(txn.to)]-https if { var(txn.to) -m beg node- } !{ so_name,strcmp(txn.to) eq 0 }
+    default_backend outage-https
+
+backend outage-http
+    mode http
+    option abortonclose
+    server page unix@/run/covey/outage-http.sock
+    ${OUTAGE_ERRORS}
+
+backend outage-https
+    mode tcp
+    server page unix@/run/covey/outage-https.sock
 
 backend http-a
     mode http
