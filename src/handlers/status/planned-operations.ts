@@ -110,8 +110,8 @@ async function loadExpectedReasons(
     );
     return journal ? expectedReasonsOf(journal.entry) : new Set();
   } catch {
-    // The operation may have stopped the app. It fails on the same error, and reports it.
-    return INTERRUPTION_REASONS;
+    // Nothing shows that the operation explains a problem, and a slow Consul may be the cause of an outage.
+    return new Set();
   }
 }
 

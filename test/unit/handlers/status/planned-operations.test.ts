@@ -76,8 +76,8 @@ describe('the problems of an app during a deploy', () => {
     expect(await shown(cluster('deploy', { action }))).toEqual(expected);
   });
 
-  it('include those of the replication if Consul is unavailable', async () => {
+  it('are all shown if the journal cannot be read', async () => {
     const kv = { get: () => Promise.reject(new CoveyError('unavailable', 'No leader.')) };
-    expect(await shown({ ...cluster('deploy'), kv })).toEqual(ALL.slice(3));
+    expect(await shown({ ...cluster('deploy'), kv })).toEqual(ALL);
   });
 });
