@@ -17,6 +17,7 @@ import type { Container } from '../docker/containers.ts';
 import type { Engine } from '../docker/engine.ts';
 import type { RemovalHook } from '../docker/removal-hook.ts';
 import type { BoundSteps } from '../engine/actions/group.ts';
+import type { AppInterruption } from '../engine/actions/interruptions.ts';
 import type { NodeActions } from '../engine/actions/table.ts';
 import type { EngineContext } from '../engine/context.ts';
 import type { Fences } from '../engine/guards/fences.ts';
@@ -139,6 +140,8 @@ export interface Core {
     outgoingMoves: OutgoingMoves;
     /** Call before a step runs or is undone on this node for the coordinator `by`. */
     onStep(app: string, by: string, action: Action, undoes: boolean): void;
+    /** Returns when and why this node has stopped an app whose move to it is not committed. */
+    uncommittedStopOf(app: string): AppInterruption | undefined;
     /** Returns true if an uncommitted operation has run a script of the app on this node. */
     hasRunScript(app: string): boolean;
   };

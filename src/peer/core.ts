@@ -245,6 +245,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
         outgoingMoves.interrupted(deployDirectory(config.deploy, name, record)),
       ),
       onStep: uncommitted.step,
+      uncommittedStopOf: uncommitted.stopOf,
       hasRunScript: uncommitted.recreatesVolumes,
     },
     cluster,

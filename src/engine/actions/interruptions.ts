@@ -12,6 +12,14 @@ const SAMPLE_INTERVAL_MS = 100;
 /** A longer gap between two samples shows that this machine or this process was paused. */
 const MAX_SAMPLE_GAP_MS = 1_500;
 
+/** A time in which covey has frozen or stopped an app. */
+export interface AppInterruption extends LeaseInterruption {
+  /** Completes "because …". The default is a late lease. */
+  reason?: string;
+}
+
+const LATE_LEASE_REASON = 'this node could not renew its failover lease in time';
+
 /** Tracks the time in which an app could not run during one step. */
 interface InterruptionWatch {
   lostMs(): number;
@@ -24,7 +32,7 @@ interface InterruptionWatch {
 const watches = new AsyncLocalStorage<InterruptionWatch>();
 
 interface WatchedStep extends Pick<ActionOptions, 'signal' | 'report'> {
-  interruption(): LeaseInterruption | undefined;
+  interruption(): AppInterruption | undefined;
   /** An interruption that ended before this time, in Unix milliseconds, does not explain a failure. */
   relevantSince: number;
 }
@@ -83,8 +91,11 @@ function startWatch({ interruption, report }: WatchedStep): InterruptionWatch & 
   };
 }
 
-function interruptedError({ isKilled }: LeaseInterruption, cause: CoveyError): CoveyError {
-  const explanation = `covey ${isKilled ? 'killed' : 'paused'} the app's containers, because this node could not renew its failover lease in time.`;
+function interruptedError(
+  { isKilled, reason = LATE_LEASE_REASON }: AppInterruption,
+  cause: CoveyError,
+): CoveyError {
+  const explanation = `covey ${isKilled ? 'killed' : 'paused'} the app's containers, because ${reason}.`;
   return new CoveyError(cause.code, joinSentences([explanation, cause.message]), {
     cause,
     hint: 'The node was overloaded, paused or cut off from the cluster. Run `covey status`, then try again.',

@@ -39,7 +39,7 @@ export function operationsFeature({ config, consul, guards, engine, assembled }:
     fences: guards.fences,
     faults: engine.faults,
     turns: createStepTurns(),
-    interruptionOf: (app) => guards.lease.keeper.interruptionOf(app),
+    interruptionOf: (app) => guards.uncommittedStopOf(app) ?? guards.lease.keeper.interruptionOf(app),
     watch: guards.onStep,
     prepare: (...args) => Promise.all(assembled().features.map(({ beforeStep }) => beforeStep?.(...args))),
   };

@@ -1,5 +1,5 @@
 import type { ActionOptions } from '../../engine/actions/action.ts';
-import { withInterruptionWatch } from '../../engine/actions/interruptions.ts';
+import { type AppInterruption, withInterruptionWatch } from '../../engine/actions/interruptions.ts';
 import { actionSchema, type NodeActions, usesContainers } from '../../engine/actions/table.ts';
 import type { Fences } from '../../engine/guards/fences.ts';
 import type { StepTurns } from '../../engine/guards/turns.ts';
@@ -7,7 +7,6 @@ import { streamMessages, withHeartbeat } from '../../engine/operations/progress.
 import type { Action } from '../../engine/plan.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { StepRequest__Output } from '../../generated/covey/v1/StepRequest.ts';
-import type { LeaseInterruption } from '../../lease/enforcer.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Faults } from '../../lib/faults.ts';
 import { tolerateStalls } from '../../lib/stalls.ts';
@@ -18,8 +17,8 @@ export interface StepDeps {
   fences: Pick<Fences, 'pass'>;
   faults: Faults;
   turns: StepTurns;
-  /** Returns the latest time that the lease has frozen or killed the app on this node. */
-  interruptionOf(app: string): LeaseInterruption | undefined;
+  /** Returns the latest time that covey has frozen or killed the app on this node. */
+  interruptionOf(app: string): AppInterruption | undefined;
   /** Called before each step is run or undone. `by` is the name of the caller. */
   watch(app: string, by: string, action: Action, undoes: boolean): void;
   /** Awaited before each step is run or undone. An error fails the step. */

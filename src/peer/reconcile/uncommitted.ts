@@ -1,6 +1,7 @@
 import { APP_PREFIX } from '../../app/keys.ts';
 import { appIn, type ClusterView, readApp, type ViewedApp } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import type { AppInterruption } from '../../engine/actions/interruptions.ts';
 import { stepKindOf } from '../../engine/actions/table.ts';
 import { readJournal } from '../../engine/journal.ts';
 import type { Action } from '../../engine/plan.ts';
@@ -45,6 +46,8 @@ export interface UncommittedGuard {
   step(app: string, by: string, action: Action, undoes: boolean): void;
   /** Returns true if the app is being monitored. */
   has(app: string): boolean;
+  /** Returns when and why this guard has stopped the app since the step that started it. */
+  stopOf(app: string): AppInterruption | undefined;
   /**
    * Returns true if a script of the release is running or has run, so volumes that the script
    * removed must be recreated.
@@ -62,6 +65,7 @@ interface StartedApp {
   /** The checks that have not reached the leader since. */
   failedChecks: number;
   isStopped: boolean;
+  interruption?: AppInterruption;
   isLogged: boolean;
   /** The operation has run a script of the release. */
   isScripted: boolean;
@@ -142,7 +146,9 @@ export function createUncommittedGuard(deps: {
     entry.isLogged ||= decision.verdict === 'ask';
     if (decision.verdict !== 'stop') return;
     entry.isStopped = true;
+    entry.interruption = { since: Date.now(), isKilled: true, reason: decision.why };
     const { ran } = await stop([app], { graceSeconds: STOP_GRACE_SECONDS });
+    entry.interruption.until = Date.now();
     if (ran.length > 0) logger.error({ app }, `Stopped the app because ${decision.why}`);
   }
 
@@ -176,6 +182,7 @@ export function createUncommittedGuard(deps: {
       });
     },
     has: (app) => started.has(app),
+    stopOf: (app) => started.get(app)?.interruption,
     recreatesVolumes: (app) => started.get(app)?.isScripted ?? false,
     run: async (start, signal) => {
       const checking = new Map<StartedApp, Promise<void>>();

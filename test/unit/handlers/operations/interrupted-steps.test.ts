@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
 import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
 import { waitUntilUp } from '../../../../src/engine/actions/health.ts';
+import type { AppInterruption } from '../../../../src/engine/actions/interruptions.ts';
 import { startWhenConditionsAreMet } from '../../../../src/engine/actions/start-conditions.ts';
 import { createStepTurns } from '../../../../src/engine/guards/turns.ts';
 import type { StepRequest__Output } from '../../../../src/generated/covey/v1/StepRequest.ts';
 import { runStepHandler } from '../../../../src/handlers/operations/run-step.ts';
-import type { LeaseInterruption } from '../../../../src/lease/enforcer.ts';
 import { pauseProcess } from '../../../support/pause-process.ts';
 
 const { signal } = new AbortController();
@@ -36,7 +36,7 @@ function createNode(initial: Partial<Container> = {}) {
     logs: async () => '',
     checkHealthNow: async () => true,
   } as unknown as Engine;
-  const lease: { interruption?: LeaseInterruption } = {};
+  const lease: { interruption?: AppInterruption } = {};
   const details: string[] = [];
   const waitForHealth = (options: ActionOptions) =>
     waitUntilUp(
@@ -153,6 +153,15 @@ describe('the error for a container that has exited', () => {
         /^covey killed the app's containers, because .* failover lease .* foo-db-1 exited/,
       ),
       hint: expect.stringContaining('The node was overloaded, paused or cut off'),
+    });
+  });
+
+  it('gives the reason, if covey stopped the app during a move', async () => {
+    const { lease, run } = createNode({ state: 'exited', exitCode: 143 });
+    lease.interruption = { since: Date.now(), isKilled: true, reason: "Consul's leader is unreachable" };
+    await expect(run(HEALTH)).rejects.toMatchObject({
+      message: expect.stringContaining("because Consul's leader is unreachable."),
+      hint: expect.not.stringContaining('release'),
     });
   });
 

@@ -104,6 +104,7 @@ describe('an app that a move has started before its commit', () => {
     expect(errors).toEqual([
       "Stopped the app because the move to this node is not committed, so the app's master is still n1, and neither Consul's leader nor the coordinator n3 is reachable",
     ]);
+    expect(errors).toEqual([`Stopped the app because ${uncommitted.stopOf(APP)?.reason}`]);
     // A user starts the app manually.
     isRunning = true;
     await time.runTo(61_000);
