@@ -40,6 +40,12 @@ export async function startCoveyApp(
     ['sh', '-c', `ls /var/lib/buttervolume/snapshots/${name}_pages@*/index.html`],
     signal,
   );
+  const isReady = `covey status --json | jq -e '.risks[] | select(.app == "${name}") | .failover == "automatic"'`;
+  await waitForCommand(slave, ['sh', '-c', isReady], signal);
+  return { site, isOnLeader: await isConsulLeader(node, signal) };
+}
+
+export async function isConsulLeader(node: string, signal: AbortSignal): Promise<boolean> {
   const leader = await execOn(node, ['consul-api', 'status/leader'], signal);
-  return { site, isOnLeader: leader.includes(`${await lab.address(node)}:`) };
+  return leader.includes(`${await lab.address(node)}:`);
 }
