@@ -11,7 +11,7 @@ export interface ScheduledJob {
   subject: { app?: string; volume?: string; to?: string; master?: string };
   /** Set to false to run the job regardless of the app's lock. */
   waitsForLock?: boolean;
-  /** Returns true if the job may start although Consul is unavailable, so that the lock is unknown. */
+  /** Returns whether the job may start while Consul is unavailable. Default: if it ignores the lock. */
   needsNoConsul?: () => boolean;
   /**
    * Set to true to let a run finish even if the job is no longer listed. A job needs this if its

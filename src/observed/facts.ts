@@ -40,6 +40,9 @@ export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
 /** The peer's failovers respect the terms that a lease states for its apps. */
 export const LEASE_TERMS_CAPABILITY = 'lease-terms';
 
+/** The peer replicates no data that an undo may discard, also for apps without settings. */
+export const GATED_REPLICATION_CAPABILITY = 'gated-replication';
+
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 

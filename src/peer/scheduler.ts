@@ -47,8 +47,11 @@ export async function runScheduler(
 
   const keyOf = (kind: JobKind, { key }: ScheduledJob) => `${kinds.indexOf(kind)} ${key}`;
   const versionOf = ({ version = 0 }: ScheduledJob) => version + revision;
-  const isUnblocked = ({ subject: { app }, waitsForLock = true, needsNoConsul }: ScheduledJob) =>
-    app === undefined || !waitsForLock || (locks ? !locks.has(lockKey(app)) : needsNoConsul?.() === true);
+  const isUnblocked = ({ subject: { app }, waitsForLock = true, needsNoConsul }: ScheduledJob) => {
+    if (app === undefined) return true;
+    if (locks === undefined) return needsNoConsul?.() ?? !waitsForLock;
+    return !waitsForLock || !locks.has(lockKey(app));
+  };
 
   function warnOnce(key: string, fields: ScheduledJob['subject'], text: string): void {
     if (logFilter.isNew(text, key)) logger.warn(fields, text);

@@ -4,7 +4,7 @@ function unexpectedCall(): never {
   throw new Error('The replication of a single volume must not use this dependency.');
 }
 
-/** The dependencies that only the replication of sets uses. Each fails if it is called. */
+/** An open gate, and the dependencies that only the replication of sets uses, which fail if they are called. */
 export const WITHOUT_SETS = {
   store: { newest: unexpectedCall },
   sets: {
@@ -15,7 +15,7 @@ export const WITHOUT_SETS = {
   },
   gate: {
     isOpen: unexpectedCall,
-    pendingReverts: unexpectedCall,
+    pendingReverts: async () => ({}),
     isSettled: unexpectedCall,
     needsNoConsul: () => false,
   },

@@ -26,6 +26,7 @@ import { type FailoverSituation, failoverObstacle } from '../../lease/decision.t
 import { leaseCovers, leaseReleases, termInLease } from '../../lease/value.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { GATED_REPLICATION_CAPABILITY } from '../../observed/facts.ts';
 import type { ProblemSource } from '../feature.ts';
 
 /**
@@ -110,8 +111,8 @@ function unguardedNodeOf(
 }
 
 /**
- * An app with settings does not replicate data that may be undone. Other apps replicate as soon as
- * their lock is free, which may be before the undo.
+ * A master does not replicate data that may be undone. Up to version 0.4.0, it replicates an app without
+ * settings as soon as its lock is free, which may be before the undo.
  */
 function mayHaveWrongData(
   memory: Memory,
@@ -120,6 +121,7 @@ function mayHaveWrongData(
 ): boolean {
   if (isRollbackUnsent) return true;
   if (settings || !dataChange?.nodes.includes(master)) return false;
+  if (memory.capabilities(master).includes(GATED_REPLICATION_CAPABILITY)) return false;
   const report = nodeReportOf(memory.nodes(), slave);
   return volumes.some((volume) => Number(volumeOn(report, volume)?.newestAt ?? 0) > dataChange.since);
 }

@@ -96,7 +96,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
     return pending ? Math.min(now, equalAt + every) : equalAt + every;
   }
 
-  /** A set's job runs during operations, and asks the gate. A single volume's job waits for the app's lock. */
+  /** The jobs also run during operations, because the gate decides what they may send. */
   async function scheduleOf(group: ReplicationGroup): Promise<Omit<ScheduledJob, 'run'>> {
     const { app, to, every } = group;
     const [volume] = group.volumes;
@@ -110,6 +110,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
       subject: { app, volume, to },
       due: await volumeDueAt(volume, group, key),
       retry: { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) },
+      waitsForLock: false,
       needsNoConsul: () => gate.needsNoConsul(app),
     };
   }
@@ -151,8 +152,9 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
 
   /** Returns the time of the state that it has sent, or null if an operation has paused the replication. */
   async function sendIfAllowed(group: ReplicationGroup, signal: AbortSignal): Promise<number | null> {
-    const reverts = group.isSet ? await gate.pendingReverts(group.app, signal) : {};
-    if (reverts === null) return null;
+    const reverts = await gate.pendingReverts(group.app, signal);
+    if (reverts === null || (!group.isSet && group.volumes.some((volume) => Object.hasOwn(reverts, volume))))
+      return null;
     const lasting = { ...group, volumes: group.volumes.filter((volume) => reverts[volume] !== null) };
     const chosen = await choose(lasting, signal, reverts);
     if (chosen === null) return null;
@@ -173,7 +175,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
     } catch (thrown) {
       signal.throwIfAborted();
       // An operation that has started meanwhile may have removed a volume or changed the slave.
-      if (isSet && (await gate.pendingReverts(app, signal)) === null) return 'soon';
+      if ((await gate.pendingReverts(app, signal)) === null) return 'soon';
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
       for (const volume of group.volumes)
         await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));

@@ -23,7 +23,7 @@ export interface SnapshotsToSend {
 /**
  * Finds or creates the snapshots for a round of replication, and records new ones as pending. Returns
  * null if an operation has meanwhile started to change the data.
- * @param reverts the gate's response for a set, from before the call
+ * @param reverts the gate's response from before the call
  */
 export type ChooseSnapshots = (
   group: ReplicationGroup,
@@ -55,6 +55,21 @@ const snapshotTimeOf = (name: string): number => Math.floor((assertSnapshotName(
 export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots {
   const { store, sets, pins, replicas, gate, logger } = deps;
 
+  /** Returns whether no operation has started to change the data since the gate returned `reverts`. */
+  async function areLasting(
+    app: string,
+    created: Record<string, string>,
+    reverts: PendingReverts,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    // The journal records a step before it runs, so this proves that none preceded the snapshots.
+    if (!isDeepStrictEqual(await gate.pendingReverts(app, signal), reverts)) return false;
+    // A step that has been undone is no longer in the journal, but its undo has replaced the volume.
+    for (const [volume, snapshot] of Object.entries(created))
+      if (!(await isSnapshotOfCurrentVolume(store, volume, snapshot, { signal }))) return false;
+    return true;
+  }
+
   /**
    * If the volume is unchanged since the newest common snapshot, that snapshot is offered again,
    * because the slave may have lost it.
@@ -63,7 +78,12 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
    * restore has replaced its state. The snapshot is created before the transfer blocks purges, so that
    * they can run even if each round starts as soon as the previous one finishes.
    */
-  async function chooseSingle(volume: string, { to, every }: ReplicationGroup, signal: AbortSignal) {
+  async function chooseSingle(
+    volume: string,
+    { app, to, every }: ReplicationGroup,
+    signal: AbortSignal,
+    reverts: PendingReverts,
+  ) {
     const at = Date.now();
     const isUnchanged = (snapshot: string) => isVolumeUnchangedSince(store, volume, snapshot, { signal });
     const { pending } = replicas.of(volume, to);
@@ -78,6 +98,7 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     )
       return pending;
     const created = { snapshot: await store.snapshot(volume, { signal, isPeriodic: true }), at };
+    if (!(await areLasting(app, { [volume]: created.snapshot }, reverts, signal))) return null;
     await logFailedWrite(logger, replicas.recordPending(volume, to, created));
     return created;
   }
@@ -116,11 +137,7 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     if (pending) return pending;
     const options = { signal, isForReplication: true, from: Object.fromEntries(restored) };
     const snapshots = current ?? (await sets.create(app, volumes, options));
-    // The journal records a step before it runs, so this proves that none preceded the snapshots.
-    if (!isDeepStrictEqual(await gate.pendingReverts(app, signal), reverts)) return null;
-    // A step that has been undone is no longer in the journal, but its undo has replaced the volume.
-    for (const [volume, snapshot] of Object.entries(current ? {} : snapshots))
-      if (!(await isSnapshotOfCurrentVolume(store, volume, snapshot, { signal }))) return null;
+    if (!(await areLasting(app, current ? {} : snapshots, reverts, signal))) return null;
     const earlier = Object.fromEntries(
       restored.map(([volume, name]) => [volume, Math.min(at, snapshotTimeOf(name))]),
     );
@@ -138,7 +155,7 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     const [volume] = group.volumes;
     if (volume === undefined) return { snapshots: {}, at: Date.now() };
     if (group.isSet) return chooseSet(group, signal, reverts);
-    const { snapshot, at } = await chooseSingle(volume, group, signal);
-    return { snapshots: { [volume]: snapshot }, at };
+    const chosen = await chooseSingle(volume, group, signal, reverts);
+    return chosen && { snapshots: { [volume]: chosen.snapshot }, at: chosen.at };
   };
 }

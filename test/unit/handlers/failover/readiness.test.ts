@@ -214,3 +214,14 @@ it('only other reachable nodes count as reaching the master', () => {
   expect(reachedBy([node('node3', { reach, reachable: false })])).toEqual([]);
   expect(reachedBy([node('node3', { reach: [{ node: 'node1', reached: false }] })])).toEqual([]);
 });
+
+it.each([
+  ['blocks the failover from a master of version 0.4.0', [], true],
+  ['allows the failover from a current master', ['gated-replication'], false],
+])('a replica from the time of an interrupted deploy %s', (_, node1, expected) => {
+  const memory = fakeMemory({ ...ready, capabilities: { node1 } });
+  const dataChange = { nodes: ['node1'], since: now - 90_000 };
+  const unfinished = { startedOn: ['node1'], dataChange, isRollbackUnsent: false };
+  const app = { name: 'a', record: parseRecord('a', record()) };
+  expect(failoverSituationOf(memory, app, now, unfinished)?.mayHaveWrongData).toBe(expected);
+});

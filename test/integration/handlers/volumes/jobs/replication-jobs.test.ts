@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   cleanup,
   locks,
@@ -8,6 +8,7 @@ import {
   startSlave,
   useNodes,
 } from './replication-nodes.ts';
+import { gateOf, putJournalOf } from './set-nodes.ts';
 
 useNodes();
 
@@ -56,21 +57,27 @@ describe('scheduled replication', () => {
     expect(replicas.of('db', 'node2').equalAt).toBeGreaterThanOrEqual(equalAt + 990);
   });
 
-  it("waits while an operation holds the app's lock", async () => {
-    const { name, slave, start, bytes, snapshots } = await setUpReplication();
+  it('continues during an operation, except while an undo would restore the volume', async () => {
+    const { name, kv, slave, start, write, row } = await setUpReplication();
     const holder = { node: 'node3', operation: 'deploy', requestId: 'r', since: new Date().toISOString() };
     const options = { wait: false, signal: AbortSignal.timeout(30_000) };
     const lock = await locks.acquire(`lock/app/${name}`, holder, options);
     cleanup.add(() => lock.release());
-    await start();
-    // Another app's volume is replicated in the meantime.
-    const other = await setUpReplication();
-    await other.start();
-    await expect.poll(() => other.bytes, POLL_OPTIONS).toHaveLength(1);
-    expect(bytes).toEqual([]);
-    expect(await snapshots(slave.store)).toEqual([]);
-    await lock.release();
-    await expect.poll(() => bytes, POLL_OPTIONS).toHaveLength(1);
+    const gate = gateOf(kv);
+    const pendingReverts = vi.fn(gate.pendingReverts);
+    await putJournalOf(kv, name, 'build', false);
+    await write('confirmed');
+    await start({ ...gate, pendingReverts });
+    await expect.poll(() => row(slave.store), POLL_OPTIONS).toBe('confirmed');
+
+    await putJournalOf(kv, name, 'snapshot', false);
+    await write('migrated');
+    const refusals = () => pendingReverts.mock.settledResults.filter(({ value }) => value === null).length;
+    await expect.poll(refusals, POLL_OPTIONS).toBeGreaterThan(1);
+    expect(await row(slave.store)).toBe('confirmed');
+
+    await putJournalOf(kv, name, 'snapshot', true);
+    await expect.poll(() => row(slave.store), POLL_OPTIONS).toBe('migrated');
   });
 });
 

@@ -9,6 +9,7 @@ import { createLocks, type Locks } from '../../../../../src/consul/lock.ts';
 import { openFences } from '../../../../../src/engine/guards/fences.ts';
 import { replicationJobs } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
 import { createSnapshotChooser } from '../../../../../src/handlers/volumes/jobs/snapshots-to-send.ts';
+import type { ReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { createSnapshotAdmission } from '../../../../../src/handlers/volumes/transfers/admission.ts';
 import {
   startVolumeTransfers,
@@ -122,15 +123,25 @@ export async function setUpReplication(masterDisk?: BtrfsMount) {
   });
 
   const bytes: number[] = [];
-  async function start(): Promise<{ replicas: ReplicationStates; stop: () => Promise<void> }> {
+  async function start(
+    gate: ReplicationGate = WITHOUT_SETS.gate,
+  ): Promise<{ replicas: ReplicationStates; stop: () => Promise<void> }> {
     const replicas = await openReplicationStates(state, logger);
     const controller = new AbortController();
     const kind = replicationJobs(
       {
         ...WITHOUT_SETS,
         node: 'node1',
+        gate,
         replicas,
-        choose: createSnapshotChooser({ ...WITHOUT_SETS, store, pins: transfers.pins, replicas, logger }),
+        choose: createSnapshotChooser({
+          ...WITHOUT_SETS,
+          gate,
+          store,
+          pins: transfers.pins,
+          replicas,
+          logger,
+        }),
         handOff: async (volume, to, options) => {
           const sent = await transfers.handOff(volume, to, options);
           bytes.push(sent.bytes);

@@ -1,5 +1,6 @@
 import { JOURNAL_PREFIX } from '../../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
+import type { Kv } from '../../../../../src/consul/kv.ts';
 import { openContainerFreezer } from '../../../../../src/docker/freezer.ts';
 import { replicationJobs } from '../../../../../src/handlers/volumes/jobs/replication-jobs.ts';
 import { createSnapshotChooser } from '../../../../../src/handlers/volumes/jobs/snapshots-to-send.ts';
@@ -18,6 +19,29 @@ const ACTIONS = {
   stop: { kind: 'stop', ...LOCATION, images: {}, running: true },
   snapshot: { kind: 'snapshot', volumes: SET_VOLUMES, project: 'shop' },
 };
+
+export const gateOf = (kv: Kv) =>
+  createReplicationGate({
+    node: 'node1',
+    kv,
+    fences: { passCount: () => 0 },
+    lease: { covers: () => false, forbids: () => false },
+    consulHasLeader: () => true,
+  });
+
+/** Stores the journal of a deploy whose only step has started. */
+export function putJournalOf(
+  kv: Kv,
+  name: string,
+  stepKind: keyof typeof ACTIONS,
+  committed: boolean,
+  results = {},
+) {
+  const steps = [{ id: 's', node: 'node1', title: stepKind, afterCommit: false, action: ACTIONS[stepKind] }];
+  const operation = { operation: 'deploy', requestId: 'r', coordinator: 'node3', revision: 1 };
+  const entry = { ...operation, steps, begun: ['s'], results, committed };
+  return kv.put(`${JOURNAL_PREFIX}${name}`, JSON.stringify(entry));
+}
 
 /** Like `setUpReplication`, for a stopped app with settings. Its third volume was never created. */
 export async function setUpSetReplication(masterDisk?: BtrfsMount) {
@@ -41,13 +65,7 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
   const replicas = await openReplicationStates(state, logger);
   /** The errors with which the transfers of volumes fail. */
   const faults = new Map<string, Error>();
-  const gate = createReplicationGate({
-    node: 'node1',
-    kv,
-    fences: { passCount: () => 0 },
-    lease: { covers: () => false, forbids: () => false },
-    consulHasLeader: () => true,
-  });
+  const gate = gateOf(kv);
   const choose = createSnapshotChooser({ store, sets, pins: transfers.pins, replicas, gate, logger });
   const kind = replicationJobs(
     {
@@ -66,14 +84,6 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
   const round = async () => (await kind.jobs(view))[0]?.run(AbortSignal.timeout(30_000));
   const dueAt = async () => (await kind.jobs(view))[0]?.due;
 
-  /** Stores the journal of a deploy whose only step has started. */
-  function putJournal(stepKind: keyof typeof ACTIONS, committed: boolean, results = {}) {
-    const steps = [
-      { id: 's', node: 'node1', title: stepKind, afterCommit: false, action: ACTIONS[stepKind] },
-    ];
-    const operation = { operation: 'deploy', requestId: 'r', coordinator: 'node3', revision: 1 };
-    const entry = { ...operation, steps, begun: ['s'], results, committed };
-    return kv.put(`${JOURNAL_PREFIX}${name}`, JSON.stringify(entry));
-  }
+  const putJournal = putJournalOf.bind(undefined, kv, name);
   return { ...nodes, record, gate, sets, replicas, faults, round, dueAt, putJournal };
 }

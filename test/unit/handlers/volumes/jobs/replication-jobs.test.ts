@@ -120,7 +120,7 @@ async function setUp(view: ClusterView | undefined, directory?: string) {
         key.startsWith('app/') ? { key, value, modifyIndex: 1, createIndex: 1 } : undefined,
     },
     fences: { passCount: (app) => (app === 'blog' ? world.steps : 0) },
-    lease: { covers: () => true, forbids: () => false },
+    lease: { covers: (app) => app !== 'wiki', forbids: () => false },
     consulHasLeader: () => undefined,
   });
   const deps = { ...WITHOUT_SETS, node: 'node1', gate, replicas, choose, handOff, logger };
