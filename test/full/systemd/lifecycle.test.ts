@@ -91,6 +91,14 @@ it("`up` serves an app over HTTPS, on a network with the host's MTU", async () =
   );
 });
 
+it('systemd runs the priorities, and the watchdog with locked memory', async () => {
+  const watchdogStatus = 'cat /proc/$(systemctl show covey-watchdog --value --property MainPID)/status';
+  for (const server of SERVERS) {
+    expect(await shell(server, 'systemctl is-active covey-priorities')).toBe('active');
+    expect(await shell(server, watchdogStatus)).toMatch(/^VmLck:\s+[1-9]/m);
+  }
+});
+
 it('the peer scrubs and balances the store and cleans up Docker when these tasks are due', async () => {
   const file = '/var/lib/covey/disk-tasks.json';
   const allTasks = (state) =>

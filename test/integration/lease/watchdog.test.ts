@@ -38,8 +38,8 @@ let cgroup: FreezerCgroup;
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 300_000 });
 const until = (check: () => Promise<void> | void) => vi.waitFor(check, { timeout: 30_000, interval: 100 });
 
-async function isFrozen(): Promise<boolean> {
-  const file = path.join(cgroup.directory, cgroup.version === 1 ? 'freezer.state' : 'cgroup.freeze');
+async function isFrozen(target = cgroup): Promise<boolean> {
+  const file = path.join(target.directory, target.version === 1 ? 'freezer.state' : 'cgroup.freeze');
   return ['FROZEN', '1'].includes((await readFile(file, 'utf8')).trim());
 }
 
@@ -94,6 +94,29 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
     watchdog.setDeadlines(valid);
     await until(async () => expect([await isFrozen(), watchdog.hasFrozen(id)]).toEqual([false, false]));
     expect(watchdog.takeKilled([APP])).toEqual([]);
+  });
+
+  it('freezes all containers in time if writes to its log block', async () => {
+    const { stdout } = await runCommand('docker', [
+      ...['run', '--detach', '--name', `${APP}-db`, '--network', 'none'],
+      ...['--label', `com.docker.compose.project=${PROJECT}`, TINY_IMAGE, 'sleep', '600'],
+    ]);
+    const [second] = (await findFreezerCgroups(CGROUPS, [stdout.trim()])).values();
+    onTestFinished(async () => {
+      await thawCgroup(second);
+      await engine.removeContainer(`${APP}-db`, { force: true });
+    });
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: now() + 600_000 }]);
+    const withFullPipe =
+      'mkfifo "$1/log"; exec 2<> "$1/log"; timeout 1 cat /dev/zero >&2; exec "$0" "$1" "$1"';
+    child = spawn('sh', ['-c', withFullPipe, SCRIPT, directory], { stdio: 'ignore' });
+    await until(async () => expect([await isFrozen(), await isFrozen(second)]).toEqual([true, true]));
+  });
+
+  it('locks its code in memory', async () => {
+    startWatchdog();
+    await afterRound();
+    expect(await readFile(`/proc/${child.pid}/status`, 'utf8')).toMatch(/^VmLck:\s+[1-9]/m);
   });
 
   it('postpones the freeze by the renewals of the thread, if they continue those of the keeper', async () => {
