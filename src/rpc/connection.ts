@@ -1,5 +1,6 @@
 import { type ClientUnaryCall, connectivityState, Metadata, type requestCallback } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { STALL_HINT, STALL_LIMIT_MS, toleratesStalls } from '../lib/stalls.ts';
 import { startTimeout } from '../lib/timeout.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import { sendAllRequests } from './backpressure.ts';
@@ -14,6 +15,7 @@ import {
   type PeerTarget,
 } from './dial.ts';
 import type { RpcMethod } from './proto.ts';
+import { isMachineReachable } from './reachability.ts';
 import { fromServiceError, isCallNeverStarted } from './status.ts';
 import type { TlsKeys } from './tls.ts';
 
@@ -175,10 +177,32 @@ export function connectToPeer(
     return bulk;
   }
 
+  /**
+   * In an operation, a call without a deadline waits longer for a machine whose kernel responds. It must
+   * not for a lost one, because a failover needs the operation's lock.
+   */
   async function call<Req, Res>(
     method: RpcMethod<Req, Res>,
     request: Req,
-    { signal, deadline }: CallOptions = {},
+    options: CallOptions = {},
+  ): Promise<Res> {
+    if (options.deadline !== undefined || !toleratesStalls())
+      return callUnary(method, request, options, times.call);
+    const lost = new AbortController();
+    const cancelProbe = startTimeout(times.call, async () => {
+      if (await isMachineReachable(target.host, target.port)) return;
+      const message = `${where} did not respond within ${times.call / 1000} s.`;
+      lost.abort(new CoveyError('timeout', message, { hint: STALL_HINT }));
+    });
+    const signal = options.signal ? AbortSignal.any([options.signal, lost.signal]) : lost.signal;
+    return callUnary(method, request, { signal }, STALL_LIMIT_MS).finally(cancelProbe);
+  }
+
+  async function callUnary<Req, Res>(
+    method: RpcMethod<Req, Res>,
+    request: Req,
+    { signal, deadline }: CallOptions,
+    defaultTimeoutMs: number,
   ): Promise<Res> {
     const until = deadline === undefined ? undefined : Date.now() + deadline;
     using used = await acquireChannel(signal, deadline);
@@ -187,7 +211,7 @@ export function connectToPeer(
     const { promise, resolve, reject } = Promise.withResolvers<Res>();
     const done: requestCallback<Res> = (error, reply) =>
       error === null && reply !== undefined ? resolve(reply) : reject(error);
-    const options = [metadata, { deadline: until ?? Date.now() + times.call }, done] as const;
+    const options = [metadata, { deadline: until ?? Date.now() + defaultTimeoutMs }, done] as const;
     try {
       using _ = cancelledBy(
         client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, ...options),

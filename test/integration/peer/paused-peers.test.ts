@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
+import { tolerateStalls } from '../../../src/lib/stalls.ts';
 import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { startServer } from './support.ts';
@@ -51,3 +52,14 @@ it('a running step survives 20 s in which neither side responds to pings', async
   const [details] = await Promise.all([events, pause.then(resumed.resolve)]);
   expect(details).toEqual(['started', 'finished']);
 }, 60_000);
+
+it('a query waits for a slow peer only in an operation', async () => {
+  const peer = await startServer(undefined, { Peer: { Hello: () => delay(1_000, { name: 'slow' }) } });
+  onTestFinished(() => peer.stop(0));
+  const target = { host: '127.0.0.1', port: peer.port };
+  const connection = connectToPeer(target, { tls: undefined, times: { call: 100 } });
+  onTestFinished(() => connection.close());
+  const query = () => connection.call(peerMethods.Hello, {});
+  await expect(query()).rejects.toMatchObject({ code: 'timeout' });
+  expect(await tolerateStalls(AbortSignal.timeout(30_000), query)).toMatchObject({ name: 'slow' });
+});
