@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { execa, type Options, type Result } from 'execa';
 import { CoveyError } from './errors.ts';
+import { KILLED_WORK_HINT } from './out-of-memory.ts';
 import { withOutput } from './output-block.ts';
 
 export interface CommandOptions {
@@ -268,7 +269,11 @@ export function commandFailure(
 ): CoveyError {
   const exit =
     exitCode === undefined ? `was ended by ${signal ?? code ?? 'a signal'}` : `exited with ${exitCode}`;
-  return new CoveyError('failed', withOutput(`${label} ${exit}.`, lastLines(output)));
+  return new CoveyError(
+    'failed',
+    withOutput(`${label} ${exit}.`, lastLines(output)),
+    signal === 'SIGKILL' ? { hint: KILLED_WORK_HINT } : {},
+  );
 }
 
 /**

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { type CommandResult, runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { explainKilledBuild } from '../../lib/out-of-memory.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
@@ -449,7 +450,10 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     // The collector needs the lines as they are, so only an error is redacted afterwards.
     const redactError = (thrown: unknown) =>
       Promise.reject(
-        withRedactedMessage(isEndpointMissing ? explainMissingBuildEndpoint(thrown) : thrown, redact),
+        withRedactedMessage(
+          isEndpointMissing ? explainMissingBuildEndpoint(thrown) : explainKilledBuild(thrown),
+          redact,
+        ),
       );
     if (tenant !== undefined) {
       const builds = built.map(({ name: service }) => ({

@@ -8,7 +8,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
 import { z } from 'zod';
-import { abortError, backgroundEnvironment, streamSettings } from '../../../lib/command.ts';
+import { abortError, backgroundEnvironment, commandFailure, streamSettings } from '../../../lib/command.ts';
 import { readJson } from '../../../lib/json.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { type ResticRepository, sshHostArguments, urlWithRestAccount } from './repository.ts';
@@ -203,6 +203,8 @@ export function createResticProcess({ workDir, ssh }: ResticProcessDeps): Restic
       const { exitCode: code, timedOut } = result;
       if (result.isCanceled) throw abortError(signal, `restic ${verb}`);
       if (code === 0 || (code !== undefined && accept.includes(code))) return code;
+      if (result.signal === 'SIGKILL' && !timedOut && !isStopped)
+        throw commandFailure(result, `restic ${verb}`, '');
       const messages = new Set([...fromSsh, ...lines].map((line) => line.replace(RETRY, ': ')));
       if (timedOut) messages.add(`restic ${verb} timed out after ${timeoutMs / 1000} s`);
       else if (code === undefined || messages.size === 0)

@@ -54,6 +54,14 @@ describe('a compose project', () => {
     expect(await engine.volumes({ project })).toEqual([`${project}_data`]);
   });
 
+  it('names the OOM killer if a process of its build is killed', async () => {
+    await write('Dockerfile', `FROM ${TINY_IMAGE}\nRUN sh -c 'kill -9 $$' && echo built\n`);
+    await write('docker-compose.yml', 'services:\n  web:\n    build: .\n');
+    await expect(compose.build(dir, project, { network: 'host' })).rejects.toMatchObject({
+      hint: expect.stringContaining('out of memory'),
+    });
+  });
+
   it('starts with the container and image names of compose v1 if `underscores` is set', async () => {
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nCMD ["/bin/sleep", "600"]\n`);
     const text = 'services:\n  web:\n    build: .\n    stop_grace_period: 0s\n';

@@ -79,7 +79,10 @@ it('removes the lock of its own killed restic, unless the clock is wrong', async
   const saving = backUp(repository);
   await upload.reached;
   process.kill(await lockHolderPid(), 'SIGKILL');
-  await expect(saving).rejects.toThrow('SIGKILL');
+  await expect(saving).rejects.toMatchObject({
+    message: expect.stringContaining('SIGKILL'),
+    hint: expect.stringContaining('out of memory'),
+  });
   await expect(restic.forget(repository, [backup.id], signal)).rejects.toMatchObject({ code: 'locked' });
   isClockWrong = false;
   await restic.forget(repository, [backup.id], signal);
