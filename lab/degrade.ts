@@ -60,11 +60,10 @@ export async function raiseLoad(
 
 /**
  * Limits a machine's memory, and repeatedly fills it until the OOM killer acts. Returns the number
- * of times that the filling process was killed.
+ * of processes that it has killed.
  */
 export async function exhaustMemory(node: string, ms: number): Promise<number> {
-  const output = await applyCondition(node, ms, 'exhaust_memory');
-  return output.split('\n').filter((line) => line === 'killed').length;
+  return Number(await applyCondition(node, ms, 'exhaust_memory'));
 }
 
 /** Blocks all writes to a machine's volume store. */

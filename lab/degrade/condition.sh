@@ -110,6 +110,8 @@ raise_load() {
   }'
 }
 
+oom_kills() { sed -n 's/^oom_kill //p' /proc/vmstat; }
+
 # The limit leaves 512 MiB, so that the filling process is the largest one. It takes the last part
 # slowly, which leaves the machine without a page cache for a while.
 exhaust_memory() {
@@ -128,11 +130,13 @@ exhaust_memory() {
       select undef, undef, undef, 0.2 if $step > 48;
     }
     sleep'
+  kills_before=$(oom_kills)
   end=$(($(date +%s) + ${seconds%.*}))
   while left=$((end - $(date +%s))) && [ $left -gt 0 ]; do
     run_in "$cgroup/nested/filler-$$" perl -e "$fill" $left 2> /dev/null &
-    wait $! || [ $? != 137 ] || echo killed
+    wait $! || true # The process ends with a signal.
   done
+  echo $(($(oom_kills) - kills_before))
 }
 
 stall_disk() {

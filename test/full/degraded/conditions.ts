@@ -9,6 +9,8 @@ export interface Condition {
   waitLimitMs?: number;
   /** Whether the other nodes cannot distinguish the condition from a lost node. */
   mayFailOver?: boolean;
+  /** Whether the OOM killer may end a build, a transfer or a backup. The error must then name it. */
+  mayKillWork?: boolean;
 }
 
 const LONGEST_SHORT_PAUSE_SECONDS = 9;
@@ -27,7 +29,9 @@ function pause(seconds: number, isSilent = false): Condition {
 /** The conditions that are combined with every activity. */
 export const CONDITIONS: Condition[] = [
   pause(9),
+  pause(20),
   pause(6, true),
+  pause(9, true),
   { name: 'CPU starvation of one node', apply: (master) => starveCpu(master, 15_000) },
   {
     name: 'CPU starvation of all nodes',
@@ -35,6 +39,7 @@ export const CONDITIONS: Condition[] = [
   },
   {
     name: 'memory exhaustion',
+    mayKillWork: true,
     async apply(master) {
       if ((await exhaustMemory(master, 15_000)) === 0) throw new Error('The OOM killer did not act.');
     },
@@ -44,4 +49,4 @@ export const CONDITIONS: Condition[] = [
 ];
 
 /** Pauses of other lengths, which hit only idle apps. */
-export const IDLE_CONDITIONS: Condition[] = [pause(1), pause(6), pause(20), pause(9, true), pause(20, true)];
+export const IDLE_CONDITIONS: Condition[] = [pause(1), pause(6), pause(20, true)];

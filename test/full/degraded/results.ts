@@ -1,3 +1,4 @@
+import { KILLED_WORK_HINT } from '../../../src/lib/out-of-memory.ts';
 import type { Activity } from './activities.ts';
 import type { Condition } from './conditions.ts';
 import type { WriteReport } from './writer.ts';
@@ -24,10 +25,13 @@ export interface AppResult {
 
 const seconds = (ms: number) => (ms / 1_000).toFixed(1);
 
+const isKilled = ({ operationError = '' }: AppResult) => operationError.includes(KILLED_WORK_HINT);
+
 /** Returns the targets that the app has missed. */
 export function missedTargets({ condition, activity }: Cell, result: AppResult): string[] {
-  // A failover restarts the app, fails requests, and loses the writes since the last replication.
-  if (condition.mayFailOver && result.failovers > 0) return [];
+  // A failover restarts the app, loses the writes since the last replication, and fails a request in flight.
+  if (condition.mayFailOver && result.failovers > 0)
+    return result.covey.failures.length > 1 ? ['failed requests'] : [];
   const waitLimitMs = activity.holdsRequests ? Infinity : (condition.waitLimitMs ?? Infinity);
   return Object.entries({
     restarts: result.restarts.length > 0,
@@ -35,7 +39,7 @@ export function missedTargets({ condition, activity }: Cell, result: AppResult):
     wait: result.covey.longestWaitMs > waitLimitMs,
     'lost rows': result.lostRows > 0,
     failover: result.failovers > 0,
-    operation: result.operationError !== undefined,
+    operation: result.operationError !== undefined && !(condition.mayKillWork && isKilled(result)),
   }).flatMap(([target, isMissed]) => (isMissed ? [target] : []));
 }
 
@@ -51,7 +55,7 @@ export const TABLE_HEAD = tableRow(COLUMNS) + tableRow(COLUMNS.map(() => '---'))
 export function formatResult(cell: Cell, result: AppResult): string {
   const { covey, compose } = result;
   return tableRow([
-    cell.name,
+    isKilled(result) ? `${cell.name}, which the OOM killer ended` : cell.name,
     result.app,
     `${result.restarts.length} (${result.composeRestarts})`,
     `${covey.failures.length} of ${covey.failures.length + covey.acknowledged.length} (${compose.failures.length})`,
