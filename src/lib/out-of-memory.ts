@@ -5,8 +5,7 @@ export const KILLED_WORK_HINT =
   'If the node runs out of memory, the kernel kills builds, backups and transfers before any app. Check `dmesg` on the node for "Out of memory", then free memory and try again.';
 
 /** The last line of BuildKit and of the legacy builder after a step was killed. */
-const KILLED_BUILD_STEP =
-  /did not complete successfully: (exit code: 137|cannot allocate memory)|non-zero code: 137/;
+const KILLED_BUILD_STEP = /(exit|non-zero) code: 137\b|did not complete successfully: cannot allocate memory/;
 
 /** Adds `KILLED_WORK_HINT` to the error of a build whose step was killed. */
 export function explainKilledBuild(thrown: unknown): unknown {
