@@ -6,6 +6,7 @@
 //   renewed          by the renewal thread: `SINCE AT`, between which it has kept the lease valid
 //   alive            by the watchdog: when it last applied the deadlines
 //   frozen.ID        by the watchdog, or the peer in its place: the container is frozen for the lease
+//   suspended.ID     by the watchdog: the container's threads also have a pending SIGSTOP
 //   killed.PROJECT   by the watchdog: when it will have killed the app's containers
 //   docker           by node/lifecycle: `stopped`, `shutdown` or `crashed`, until Docker has started again
 //   starting         by the peer: it has just started, so the next peer can tell that it crashed early

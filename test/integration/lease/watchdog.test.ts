@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -111,6 +111,29 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
       'mkfifo "$1/log"; exec 2<> "$1/log"; timeout 1 cat /dev/zero >&2; exec "$0" "$1" "$1"';
     child = spawn('sh', ['-c', withFullPipe, SCRIPT, directory], { stdio: 'ignore' });
     await until(async () => expect([await isFrozen(), await isFrozen(second)]).toEqual([true, true]));
+  });
+
+  // To kill a frozen container, runc sends SIGKILL to its first process only, and then thaws it.
+  it('lets no process run if another program thaws the container, and continues all after a renewal', async () => {
+    await runCommand('docker', ['exec', '--detach', APP, 'sh', '-c', 'while :; do echo >> /log; done']);
+    const [pid] = (await readFile(path.join(cgroup.directory, 'cgroup.procs'), 'utf8')).split('\n');
+    const written = async () => (await stat(`/proc/${pid}/root/log`)).size;
+    await until(async () => expect(await written()).toBeGreaterThan(0));
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: now() + 600_000 }]);
+    startWatchdog();
+    await afterRound();
+    await afterRound();
+    const whenFrozen = await written();
+    await thawCgroup(cgroup);
+    await afterRound();
+    expect(await written()).toBe(whenFrozen);
+
+    // The peer does this if the watchdog is late.
+    child.kill('SIGSTOP');
+    watchdog.setDeadlines([]);
+    watchdog.markFrozen(id, false);
+    child.kill('SIGCONT');
+    await until(async () => expect(await written()).toBeGreaterThan(whenFrozen));
   });
 
   it('locks its code in memory', async () => {
