@@ -212,6 +212,7 @@ function cancelledError(address: string, signal: AbortSignal): CoveyError {
 /** The safe parts of a library error. The original contains the request, including the token. */
 export interface ConsulErrorCause extends Error {
   code?: string | undefined;
+  isTimeout?: boolean | undefined;
   status?: number | undefined;
   body?: unknown;
 }
@@ -237,7 +238,12 @@ export function translateConsulError(
   };
   const status = error.response?.statusCode ?? 0;
   const body = error.response?.body;
-  const cause: ConsulErrorCause = Object.assign(new Error(error.message), { code: error.code, status, body });
+  const cause: ConsulErrorCause = Object.assign(new Error(error.message), {
+    code: error.code,
+    isTimeout: error.isTimeout,
+    status,
+    body,
+  });
   const where = `Consul at ${address}`;
 
   if (error.isTimeout) {

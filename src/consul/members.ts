@@ -12,6 +12,7 @@ import {
   raftServerNames,
   removeRaftServer,
 } from './raft.ts';
+import { createMemberReconnector } from './reconnect.ts';
 
 export interface Member {
   name: string;
@@ -87,6 +88,7 @@ const SERF_STATES: Record<number, Member['state']> = { 1: 'alive', 2: 'left', 3:
 const memberSchema = z.object({
   Name: z.string(),
   Addr: z.string(),
+  Port: z.number().default(8301),
   Status: z.number(),
   Tags: z.record(z.string(), z.string()).nullish(),
 });
@@ -159,6 +161,7 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     return toMember(selfSchema.parse(body).Member);
   };
 
+  const reconnect = createMemberReconnector(consul);
   let isLed: boolean | undefined;
   const leaderListeners = new Set<NonNullable<MemberCallbacks['onLeader']>>();
 
@@ -168,6 +171,8 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
     isLed = await hasLeader(consul, signal);
     for (const listener of leaderListeners) listener(isLed);
     const current = await gossipMembers(signal);
+    const failed = current.filter(({ Status }) => SERF_STATES[Status] === 'failed');
+    reconnect(failed.map(({ Addr, Port }) => raftAddress(Addr, Port)));
     const listed = JSON.stringify(current.toSorted((a, b) => (a.Name < b.Name ? -1 : 1)));
     const isSteady =
       wasLed &&

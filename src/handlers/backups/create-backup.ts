@@ -14,6 +14,7 @@ import { planSnapshot } from '../../engine/planner/snapshot.ts';
 import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { tolerateStalls } from '../../lib/stalls.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
@@ -49,7 +50,7 @@ export async function backUpApp(deps: BackupDeps, app: string, options: BackupOp
   };
   try {
     const { node, at, outcome } = await createSnapshots(deps, existing, options);
-    const pulled = await pulledImages(deps, app, signal);
+    const pulled = await tolerateStalls(signal, () => pulledImages(deps, app, signal));
     await recordUploadStart(deps.kv, app);
     const saved = await upload(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, options);
     for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
