@@ -33,6 +33,7 @@ import { version } from '../lib/version.ts';
 import { createWatched } from '../lib/watched.ts';
 import { LEASE_CONFIRMATION_CAPABILITY, PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
 import { createPeerChannels } from '../rpc/channels.ts';
+import { connectToPeer } from '../rpc/connection.ts';
 import { isNodeReachable, isPeerResponding } from '../rpc/node-probes.ts';
 import { createPeerClients } from '../rpc/peer-client.ts';
 import { openLiveTls } from '../rpc/tls.ts';
@@ -91,6 +92,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     consul: consul.client,
     confirm: createConfirmationRequest({
       node,
+      openConnection: ({ name, address }) => connectToPeer({ host: address, port, name }, { tls }),
       // The request waits for the addresses, because the apps may be frozen until the slaves respond.
       nodes: () => storedNodesRead.promise.then(knownNodes),
       olderNodes: () =>

@@ -73,15 +73,27 @@ export function createConfirmationRequest(deps: {
   nodes: () => Promise<readonly Pick<Member, 'name' | 'address'>[]>;
   olderNodes: () => readonly string[];
   connect: (member: Pick<Member, 'name' | 'address'>) => Pick<PeerConnection, 'call'>;
+  openConnection: (member: Pick<Member, 'name' | 'address'>) => Pick<PeerConnection, 'call' | 'close'>;
 }): RequestConfirmation {
+  /** The number of requests to each slave that wait for a response. */
+  const waiting = new Map<string, number>();
   return async (slave, signal) => {
     const older = deps.olderNodes();
     if (older.length > 0)
       throw new CoveyError('refused', `An older version of covey runs on ${older.join(', ')}.`);
     const member = (await deps.nodes()).find(({ name }) => name === slave);
     if (!member) throw new CoveyError('not-found', `The address of ${slave} is unknown.`);
-    return (await deps.connect(member).call(peerMethods.ConfirmLease, { master: deps.node }, { signal }))
-      .epoch;
+    const earlier = waiting.get(slave) ?? 0;
+    // After a pause of this node, the shared connection can wait for TCP's next retransmission for seconds.
+    const own = earlier === 1 ? deps.openConnection(member) : undefined;
+    waiting.set(slave, earlier + 1);
+    try {
+      const connection = own ?? deps.connect(member);
+      return (await connection.call(peerMethods.ConfirmLease, { master: deps.node }, { signal })).epoch;
+    } finally {
+      waiting.set(slave, (waiting.get(slave) ?? 1) - 1);
+      own?.close();
+    }
   };
 }
 
