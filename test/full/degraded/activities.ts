@@ -33,20 +33,23 @@ export interface Activity {
 
 const BUILD_COMMAND = 'timeout 11 sha256sum /dev/zero';
 
-/** Starts the condition while the first app's requests are held and its containers stop. */
-async function prepareForStop({ master }: Placement) {
-  const point = await arm(GATEWAY, `begin:stop@${master}`, 'wait');
-  return async () => {
-    await point.reached();
-    await point.release();
+/** Starts the condition when the first app's operation reaches a step of this kind on the master. */
+const startAtStep =
+  (kind: string) =>
+  async ({ master }: Placement) => {
+    const point = await arm(GATEWAY, `begin:${kind}@${master}`, 'wait');
+    return async () => {
+      await point.reached();
+      await point.release();
+    };
   };
-}
 
 export const IDLE: Activity = { name: 'while idle', run: async () => undefined };
 
 export const BACKUP: Activity = {
   name: 'during a backup',
   run: ({ deployment }) => deployment.covey('backup', deployment.name),
+  prepare: startAtStep('send'),
 };
 
 export const ACTIVITIES: Activity[] = [
@@ -71,14 +74,14 @@ export const ACTIVITIES: Activity[] = [
       await deployment.editService(service, { environment: { RELEASE: `${Date.now()}` } });
       await deployment.covey('up', '--yes', '--wait');
     },
-    prepare: prepareForStop,
+    prepare: startAtStep('stop'),
     starts: ({ service }) => [service],
     holdsRequests: true,
   },
   {
     name: 'during a move',
     run: ({ deployment }, { slave }) => deployment.covey('move', deployment.name, '--to', slave, '--wait'),
-    prepare: prepareForStop,
+    prepare: startAtStep('stop'),
     starts: ({ service }) => [service, 'db'],
     holdsRequests: true,
   },
