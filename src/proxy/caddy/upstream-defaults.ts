@@ -3,8 +3,11 @@
  * upstream, so a busier site keeps closing connections, resolving the container and reconnecting.
  * The limit stays below the 150 workers of Apache's prefork MPM on Debian, where each idle
  * connection occupies a worker.
+ *
+ * Apache, Node.js and Uvicorn close an idle connection after 5 s. A stalled app does that late, and
+ * drops a request that has arrived meanwhile, so Caddy must give the connection up first.
  */
-export const DEFAULT_UPSTREAM_POOL = { max_idle_conns_per_host: 100 } as const;
+export const DEFAULT_UPSTREAM_POOL = { max_idle_conns_per_host: 100, idle_timeout: '4s' } as const;
 
 /**
  * The `dial_timeout` of a proxy that has no other upstream to try. A burst, such as the end of a

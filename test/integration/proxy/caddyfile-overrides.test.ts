@@ -68,7 +68,7 @@ it('a plain reverse proxy has no response timeouts', async () => {
     Array.from({ length: 4 }, () => ({
       protocol: 'http',
       dial_timeout: '20s',
-      keep_alive: { max_idle_conns_per_host: 100 },
+      keep_alive: { max_idle_conns_per_host: 100, idle_timeout: '4s' },
     })),
   );
   expect((await node.visit(host)).status).toBe(200);

@@ -1,6 +1,7 @@
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { createServer as createHttps } from 'node:https';
 import type { Socket } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { countInFlightRequests } from '../../../src/engine/actions/drain.ts';
 import { CLOSING_REQUEST } from '../../../src/proxy/caddy/pools.ts';
@@ -92,6 +93,7 @@ it.each<[string, (port: string | undefined) => string, boolean?]>([
   const inFlight = statusOf('https', '/slow');
   await expect.poll(() => shop.waiting.length).toBe(1);
   expect(shop.connections.size).toBeGreaterThanOrEqual(burst.length);
+  expect(await statusOf('https', '/', OTHER_HOST)).toBe(200);
 
   await node.caddy.closeIdle([WEB, SECOND], signal);
   await expect.poll(() => shop.connections.size).toBe(1);
@@ -100,6 +102,18 @@ it.each<[string, (port: string | undefined) => string, boolean?]>([
   expect([...shop.methods]).toEqual(['GET']);
   expect(blog.connections.size).toBe(1);
   expect(await statusOf('http', '/')).toBe(200);
+});
+
+it('fails no POST if a stalled app closes a connection that has been idle for its 5 s', async () => {
+  const server = createServer();
+  const shop = await startApp(server);
+  await serve(`reverse_proxy ${WEB}:${shop.port}`);
+  expect(await statusOf('http', '/')).toBe(200);
+  // When the app continues, it runs its expired timers before it reads the request.
+  const idle = new Set(shop.connections);
+  server.prependListener('request', ({ socket }) => idle.has(socket) && socket.destroy());
+  await delay(5_000); // The duration of the stall.
+  expect((await node.visit(HOST, '/', 'POST')).status).toBe(200);
 });
 
 it("passes a client's request with the closing method to the site", async () => {

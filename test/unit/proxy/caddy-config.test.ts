@@ -81,7 +81,9 @@ describe('the Caddy configuration', () => {
       const servers = { srv0: { listen: [], routes: [{ handle: [outerProxy, proxy(other)] }] } };
       return { apps: { http: { servers } } };
     };
-    const http = { transport: { protocol: 'http', keep_alive: { max_idle_conns_per_host: 100 } } };
+    const http = {
+      transport: { protocol: 'http', keep_alive: { max_idle_conns_per_host: 100, idle_timeout: '4s' } },
+    };
     const fastcgi = { transport: { protocol: 'fastcgi' } };
     expect(parseAdaptResponse(adaptResponse(withProxy({}, {}, { ...fastcgi })))).toEqual(
       withProxy({ ...http }, { ...http }, { ...fastcgi }),

@@ -38,7 +38,7 @@ it('shares one route, including the preceding encoder, between proxies that diff
 });
 
 it('shares one route between proxies with the default connection pool', () => {
-  const transport = { protocol: 'http', keep_alive: { max_idle_conns_per_host: 100 } };
+  const transport = { protocol: 'http', keep_alive: { max_idle_conns_per_host: 100, idle_timeout: '4s' } };
   const { named } = shared(site(proxy('a:80', { transport })), site(proxy('b:80', { transport })));
   expect(Object.values(named)).toEqual([
     {},
