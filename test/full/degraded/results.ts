@@ -29,9 +29,10 @@ const isKilled = ({ operationError = '' }: AppResult) => operationError.includes
 
 /** Returns the targets that the app has missed. */
 export function missedTargets({ condition, activity }: Cell, result: AppResult): string[] {
-  // A failover restarts the app, loses the writes since the last replication, and fails a request in flight.
+  // A failover restarts the app, loses the writes since the last replication, and fails the requests that
+  // reach the old master. The others must wait for the new one.
   if (condition.mayFailOver && result.failovers > 0)
-    return result.covey.failures.length > 1 ? ['failed requests'] : [];
+    return result.covey.failures.length >= result.covey.acknowledged.length ? ['failed requests'] : [];
   const waitLimitMs = activity.holdsRequests ? Infinity : (condition.waitLimitMs ?? Infinity);
   return Object.entries({
     restarts: result.restarts.length > 0,
