@@ -124,6 +124,10 @@ it("leaves the live configuration of other apps unchanged for any mutation of on
       const [was, is] = [sections(base), sections(live)];
       const name = short(app);
       const mayChange = [name, ...(lost.length > 0 ? ['wanted'] : [])];
+      const isSocketOfNewMaster = (line: string) =>
+        !was.has(`backend node-${record.master}-http`) &&
+        line.startsWith('    bind unix@/run/covey/reroute-') &&
+        line.endsWith(` name node-${record.master}`);
       for (const [head, text] of was) {
         if (mayChange.some((one) => head.endsWith(`-${one}`))) continue;
         const expectedLines = /^frontend https?-in$/.test(head)
@@ -131,7 +135,7 @@ it("leaves the live configuration of other apps unchanged for any mutation of on
           : [text];
         const lines = is.get(head)?.split('\n');
         if (expectedLines.length > 1) for (const line of expectedLines) expect(lines).toContain(line);
-        else expect(is.get(head)).toBe(text);
+        else expect(lines?.filter((line) => !isSocketOfNewMaster(line)).join('\n')).toBe(text);
       }
       const taken = [...was]
         .filter(([head]) => !mayChange.some((one) => head.endsWith(`-${one}`)))
