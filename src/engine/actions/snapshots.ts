@@ -172,13 +172,19 @@ async function revertAroundKeptServices(
 
 /** Takes a snapshot of each volume at a user's request. Result: `snapshotResult`. */
 export const keepStep = defineNodeStep({
-  schema: z.object({ kind: z.literal('keep'), volumes: z.array(z.string()) }),
+  schema: z.object({
+    kind: z.literal('keep'),
+    volumes: z.array(z.string()),
+    skipsMissing: z.boolean().optional(),
+  }),
   names: () => true,
   run: async (
     { store, sets }: { store: VolumeStore } & SnapshotSetDeps,
-    { volumes },
+    action,
     { signal, report, mandate },
   ) => {
+    const live = action.skipsMissing ? await store.list() : action.volumes;
+    const volumes = action.volumes.filter((volume) => live.includes(volume));
     if (sets?.isUsedBy(mandate.app))
       return reportSet(await sets.create(mandate.app, volumes, { signal, report }), report);
     const snapshots: Record<string, string> = {};

@@ -191,8 +191,10 @@ function addSnapshot(
 ): string {
   const { identity, record, survey, inMaintenance, jointlyWritten = [] } = input;
   const seeded = volumesToSeed(input).map(({ name }) => name);
+  // The survey covers only the new release's volumes. A rollback needs the others too.
   const all = [...new Set([...before.record.volumes, ...record.volumes])].filter(
-    (volume) => survey.volumes.includes(volume) && !seeded.includes(volume),
+    (volume) =>
+      !record.volumes.includes(volume) || (survey.volumes.includes(volume) && !seeded.includes(volume)),
   );
   const shared = all.filter((volume) => jointlyWritten.includes(volume));
   const volumes = all.filter((volume) => !jointlyWritten.includes(volume));
@@ -205,7 +207,7 @@ function addSnapshot(
     );
   if (volumes.length === 0) return '';
   const title = 'take a snapshot of each volume';
-  if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes });
+  if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes, skipsMissing: true });
   const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
   const direct = namesOf(
     kept.filter((each) => running.includes(each.service) && hasDirectClients(input, each)),

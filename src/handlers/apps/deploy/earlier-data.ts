@@ -27,7 +27,9 @@ export async function findEarlierData(
   input: DeployInput,
   { signal, dryRun }: Pick<AppOperation, 'signal' | 'dryRun'>,
 ): Promise<{ lastStates: LastState[]; warnings: Problem[]; record: AppRecord }> {
-  const states = await findLastStates(deps, input, signal);
+  // A rollback restores the volumes that it adds, and a failover queries no other node.
+  const bringsData = input.existing && input.data.from !== 'volumes';
+  const states = bringsData ? [] : await findLastStates(deps, input, signal);
   const added = states
     .map(({ volume, at }) => ({ volume, until: Math.ceil((at ?? 0) / 1000) }))
     // A date from a wrong clock would also cover the new app's snapshots.
@@ -44,15 +46,39 @@ export async function findEarlierData(
   };
 }
 
+/**
+ * Makes a rollback restore the last state of each volume that would otherwise start empty, because a later
+ * release has removed it. That applies to `--code-only`, and to a release without a snapshot of the volume.
+ */
+export async function withRemovedVolumes(
+  deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
+  input: DeployInput,
+  signal: AbortSignal,
+): Promise<DeployInput> {
+  const { target, record, data, insecure } = input;
+  if (!target || data.from === 'replicas') return input;
+  // A copy has newer data than any snapshot, and peers without certificates cannot transfer snapshots.
+  const copied = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? volume.name : []));
+  const added = (await findLastStates(deps, input, signal))
+    .filter(({ node, volume }) => !copied.includes(volume) && (node === record.master || !insecure))
+    .map(({ node, ...snapshot }) => ({
+      volume: snapshot.volume,
+      snapshot,
+      ...(node !== record.master && { holder: node }),
+    }));
+  if (added.length === 0) return input;
+  const choices = [...(data.from === 'snapshots' ? data.choices : []), ...added];
+  return { ...input, data: { from: 'snapshots', choices } };
+}
+
 /** Returns the newest state on any live node of each volume that the deploy adds to the app. */
 async function findLastStates(
   deps: Pick<DeployDeps, 'peer' | 'timeouts'>,
   { existing, record, survey, live, data }: DeployInput,
   signal: AbortSignal,
 ): Promise<LastState[]> {
-  // A rollback restores the volumes that it adds, and a failover queries no other node.
-  if (existing && data.from !== 'volumes') return [];
-  const present = [...(existing?.record.volumes ?? []), ...survey.volumes];
+  const restored = existing && data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
+  const present = [...(existing?.record.volumes ?? []), ...survey.volumes, ...restored];
   const volumes = record.volumes.filter((volume) => !present.includes(volume));
   if (volumes.length === 0) return [];
   const replies = await queryNodeSnapshots(deps, live, { project: '', volumes, images: [] }, signal);

@@ -32,7 +32,7 @@ import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
 import { checkDatabases, findOriginalDatabases } from './databases.ts';
-import { findEarlierData } from './earlier-data.ts';
+import { findEarlierData, withRemovedVolumes } from './earlier-data.ts';
 import { imageSelectionOf } from './selected-images.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
@@ -89,7 +89,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
   const takeover = automaticFailoverOf(record);
   // A maintained replica needs no advice about a missing slave.
   const slave = record.protection_goal?.replica ? 'any' : record.slave;
-  const gathered: DeployInput = {
+  const requested: DeployInput = {
     coordinator: deps.node,
     root: deps.deployRoot,
     insecure: deps.insecure,
@@ -130,6 +130,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     ],
     now: Date.now(),
   };
+  const gathered = await withRemovedVolumes(deps, requested, signal);
   const { conversions, warnings: databaseWarnings } = await checkDatabases(deps, deploy, gathered);
   const originalDatabases = await findOriginalDatabases(deps, deploy, gathered);
   const checked = { ...gathered, conversions, originalDatabases, requestId: operation.requestId };

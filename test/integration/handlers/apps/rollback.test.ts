@@ -102,6 +102,19 @@ describe('a rollback', () => {
     expect(await releasesOf()).toHaveLength(3);
   });
 
+  it('of the code only brings back a volume that a later release has removed', async () => {
+    await rollBack({ codeOnly: true });
+    expect([await read('db'), await read('old')]).toEqual(['b', 'a']);
+  });
+
+  it('brings back a removed volume of which version 0.4.0 has recorded no snapshot', async () => {
+    const releases = await releasesOf();
+    delete releases[0]?.ended?.snapshots[app.full('old')];
+    await kv.put(`${RELEASES_PREFIX}${name}`, formatReleases(releases));
+    await rollBack();
+    expect([await read('db'), await read('old')]).toEqual(['a', 'a']);
+  });
+
   it('to any retained release works without the git server', async () => {
     await redeploy('c', 'third');
     app.world.isGitAway = true;

@@ -79,6 +79,15 @@ describe('a partial deploy', () => {
     expect(reasonsOf(changed)).toContain('data-not-restored');
   });
 
+  it.each([
+    ['snapshot@n1', { db: REPLACED }],
+    ['keep@n1', { worker: REPLACED }],
+  ])('includes a renamed volume in %s, for a rollback', (step, facts) => {
+    const after = { master: 'n1', volumes: ['renamed'], caddyfile: SITE };
+    // The survey covers only the volumes of the new release.
+    expect(actionOf(plan(facts, { after, held: [] }), step).volumes).toEqual(full(['data']));
+  });
+
   it('holds requests for a task that other services wait for', () => {
     expect(cutoverOf(plan({ worker: { ...REPLACED, role: 'prerequisite' } }))).toContain(
       'hold drain stop snapshot',
