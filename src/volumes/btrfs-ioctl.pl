@@ -1,4 +1,4 @@
-# Makes the BTRFS ioctls that Node.js cannot make. See btrfs-ioctl.ts.
+# Makes the BTRFS ioctls and system calls that Node.js cannot make. See btrfs-ioctl.ts.
 #
 # A request is one line: an operation, a directory in hex, and arguments, separated by spaces.
 # A response is one line of JSON: an array, or {"errno", "message"}.
@@ -8,6 +8,7 @@ use strict;
 my ($SYNC, $TREE_SEARCH_V2, $INO_LOOKUP) = (0x9408, 0xc0709411, 0xd0009412);
 my ($WAIT_SYNC, $FS_INFO) = (0x40089416, 0x8400941f);
 my ($SNAP_CREATE_V2, $SUBVOL_RDONLY) = (0x50009417, 2);
+my $RENAME_EXCHANGE = 2;
 my ($GETFLAGS, $NOCOW) = (0x80086601, 0x00800000);
 my ($ROOT_TREE, $TOP_LEVEL, $ROOT_INODE, $ROOT_ITEM, $ROOT_BACKREF, $ROOT_REF) = (1, 5, 256, 132, 144, 156);
 
@@ -102,6 +103,12 @@ my %operations = (
     my $from = open_directory $source;
     my $args = pack 'q x8 Q x32 Z4040', fileno $from, $readonly ? $SUBVOL_RDONLY : 0, pack 'H*', $name;
     ioctl $handle, $SNAP_CREATE_V2, $args or fail;
+    return;
+  },
+  exchange => sub {
+    my ($handle, $renameat2, @paths) = @_;
+    my ($first, $second) = map { pack 'H*', $_ } @paths;
+    syscall($renameat2 + 0, fileno $handle, $first, fileno $handle, $second, $RENAME_EXCHANGE) == 0 or fail;
     return;
   },
   sync => sub { ioctl $_[0], $SYNC, 0 or fail; return },

@@ -43,6 +43,8 @@ interface IoctlResults {
   nocow: boolean;
   /** Creates a snapshot in the directory. Takes its name, the source's path, and 1 for read-only. */
   snapshot: never;
+  /** Swaps an entry of the directory with a path. Takes the number of `renameat2`, the name and the path. */
+  exchange: never;
   sync: never;
   /** The UUID of the file system. */
   filesystem: string;
@@ -61,6 +63,7 @@ const changes = createCoprocessPool('perl', [PROGRAM]);
 const probes = createCoprocess('perl', [PROGRAM], LONGEST_TIMER_MS);
 const CHANGE_LABELS: Partial<Record<keyof IoctlResults, string>> = {
   snapshot: 'Creating a snapshot in',
+  exchange: 'Replacing a subvolume in',
   sync: 'Syncing',
 };
 

@@ -20,6 +20,13 @@ export const BTRFS_MAGIC = 0x9123683e;
 const SUBVOLUME_INODE = 256;
 /** A long list is read in batches, so that it does not delay the queries of a move. */
 const DESCRIBE_BATCH_SIZE = 250;
+/** The number of the system call `renameat2`, on each architecture that has a Node.js image. */
+const RENAMEAT2_SYSCALLS: Partial<Record<NodeJS.Architecture, number>> = {
+  x64: 316,
+  arm64: 276,
+  ppc64: 357,
+  s390x: 347,
+};
 
 /** Creates an empty, writable subvolume. Errors: `failed` if `target` exists. */
 export async function createSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
@@ -72,20 +79,39 @@ export async function snapshotSubvolume(
   await btrfsIoctl('snapshot', path.dirname(target), args, undefined);
 }
 
+/** Atomically swaps two subvolumes, so that neither path is ever missing. */
+export async function exchangeSubvolumes(first: string, second: string): Promise<void> {
+  const syscall = RENAMEAT2_SYSCALLS[process.arch];
+  if (syscall === undefined)
+    throw new CoveyError('refused', `Cannot replace ${second} on the CPU architecture ${process.arch}.`, {
+      hint: 'Use a node with an amd64 or arm64 CPU.',
+    });
+  const args = [syscall, path.basename(first), path.resolve(second)];
+  await btrfsIoctl('exchange', path.dirname(first), args, undefined);
+}
+
+async function pathKindOf(target: string): Promise<'subvolume' | 'missing' | 'other'> {
+  const stat = await lstatOrNull(target);
+  if (stat === null) return 'missing';
+  if (!stat.isDirectory() || stat.ino !== SUBVOLUME_INODE) return 'other';
+  const filesystem = await ifExists(statfs(target));
+  // The subvolume may have been deleted since the `lstat`.
+  if (filesystem === undefined) return 'missing';
+  return filesystem.type === BTRFS_MAGIC ? 'subvolume' : 'other';
+}
+
 /** Returns true for the root of a BTRFS subvolume, and false for any other or a missing path. */
 export async function isSubvolume(target: string): Promise<boolean> {
-  const stat = await lstatOrNull(target);
-  if (!stat?.isDirectory() || stat.ino !== SUBVOLUME_INODE) return false;
-  // The path may have disappeared since the `lstat`, because a restore replaces the volume.
-  return (await ifExists(statfs(target)))?.type === BTRFS_MAGIC;
+  return (await pathKindOf(target)) === 'subvolume';
 }
 
 /**
  * Errors: `not-found` if `target` does not exist, `conflict` if it is a plain directory or a file.
  */
 export async function assertSubvolume(target: string): Promise<void> {
-  if (await isSubvolume(target)) return;
-  if ((await lstatOrNull(target)) === null) throw new CoveyError('not-found', `${target} does not exist.`);
+  const kind = await pathKindOf(target);
+  if (kind === 'subvolume') return;
+  if (kind === 'missing') throw new CoveyError('not-found', `${target} does not exist.`);
   throw new CoveyError(
     'conflict',
     `${target} is not a BTRFS subvolume, so covey does not use or change it.`,

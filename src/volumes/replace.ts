@@ -6,6 +6,7 @@ import { singleLine } from '../lib/output-block.ts';
 import {
   assertSubvolume,
   deleteSubvolume,
+  exchangeSubvolumes,
   hasNestedSubvolumes,
   lstatOrNull,
   showSubvolume,
@@ -48,8 +49,8 @@ export async function openVolumeReplacer(
   const replaced = (volume: string) => path.join(volumesDir, `${REPLACED_PREFIX}${volume}`);
 
   /**
-   * Moves the old volume back if nothing replaced it, otherwise deletes it. Deletes the staged
-   * volume.
+   * Deletes the old and the staged volume. Versions up to 0.4.0 moved the old volume away first, so
+   * it is moved back if nothing replaced it.
    */
   async function recover(volume: string, isSaved = false): Promise<void> {
     await tryCleanup(volume, replaced(volume), async () => {
@@ -64,6 +65,17 @@ export async function openVolumeReplacer(
     await tryCleanup(volume, staging(volume), async () => {
       if (await subvolumeExists(staging(volume))) await deleteSubvolume(staging(volume));
     });
+  }
+
+  /**
+   * The path of an existing volume must not be missing even for a moment. Docker would report "no
+   * such volume" and forget its labels, or create a plain directory there for a bind mount.
+   */
+  async function moveIntoPlace(volume: string): Promise<void> {
+    if (!(await subvolumeExists(target(volume)))) return rename(staging(volume), target(volume));
+    // Snapshots need the staging path, so the old volume must not block it if its deletion fails.
+    await rename(staging(volume), replaced(volume));
+    await exchangeSubvolumes(replaced(volume), target(volume));
   }
 
   async function tryCleanup(volume: string, leftover: string, work: () => Promise<void>): Promise<void> {
@@ -97,8 +109,7 @@ export async function openVolumeReplacer(
       }
       try {
         await make(staging(volume));
-        if (await subvolumeExists(target(volume))) await rename(target(volume), replaced(volume));
-        await rename(staging(volume), target(volume));
+        await moveIntoPlace(volume);
       } finally {
         // This ignores the caller's signal, because the leftovers must also be removed after an
         // abort.

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCommand } from '../../../src/lib/command.ts';
+import { assertSubvolume } from '../../../src/volumes/btrfs.ts';
 import { createVolumeDriver, type DriverSocket, serveVolumeDriver } from '../../../src/volumes/driver.ts';
 import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
@@ -139,4 +140,49 @@ it('refuses to create, remove or mount a plain directory, and leaves it unchange
     Err: expect.stringContaining('Volume plain does not exist'),
   });
   expect(await readdir(plain)).toEqual(['data']);
+});
+
+describe('concurrent access to a volume', () => {
+  const ROUNDS = 15;
+
+  /** Repeats `change`, and returns the distinct results that `probe` had in the meantime. */
+  async function resultsDuring(change: () => Promise<unknown>, probe: () => Promise<unknown>) {
+    const results = new Set<unknown>();
+    let isChanging = true;
+    const probes = Array.from({ length: 4 }, async () => {
+      while (isChanging) results.add(await probe());
+    });
+    try {
+      for (let round = 0; round < ROUNDS; round++) await change();
+    } finally {
+      isChanging = false;
+      await Promise.all(probes);
+    }
+    return [...results];
+  }
+
+  async function resultsDuringRestores(volume: string, probe: () => Promise<unknown>) {
+    await store.create(volume);
+    const snapshot = await store.snapshot(volume);
+    return resultsDuring(() => store.restore(volume, snapshot, { keep: false }), probe);
+  }
+
+  // After one failed Get, Docker reports "no such volume" and forgets the volume's labels.
+  it.each(['Get', 'Mount', 'Create'])('%s always succeeds during a restore', async (name) => {
+    const Name = `restored-${name}`;
+    expect(await resultsDuringRestores(Name, async () => (await call(name, { Name })).Err)).toEqual(['']);
+  });
+
+  it('a bind mount cannot create a directory at its path during a restore', async () => {
+    const createSource = () => mkdir(store.volumePath('bound')).catch(({ code }) => code);
+    expect(await resultsDuringRestores('bound', createSource)).toEqual(['EEXIST']);
+  });
+
+  it('a volume that is being created is not mistaken for a plain directory', async () => {
+    const results = await resultsDuring(
+      () => store.create('appearing').then(() => store.remove('appearing')),
+      () => assertSubvolume(store.volumePath('appearing')).catch(({ code }) => code),
+    );
+    expect(results).not.toContain('conflict');
+  });
 });
