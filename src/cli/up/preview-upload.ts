@@ -2,6 +2,7 @@ import { defaultDriver } from '../../config/schema.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { PreviewUpload } from '../../workflows/preview.ts';
+import { assertSeesLocalFiles } from '../local-files.ts';
 import { loadAppSettings } from '../names/resolve.ts';
 import type { CliSession } from '../session.ts';
 import { analyzeDirectory } from './analyze.ts';
@@ -10,13 +11,14 @@ import { findSourceDirectory } from './project-directory.ts';
 
 /**
  * Uploads a directory as `covey up` would for the app, but deploys nothing and sends no variables.
- * Errors: `refused` for an app without settings, and those of `covey up`.
+ * Errors: `refused` for an app without settings or in covey's container, and those of `covey up`.
  */
 export async function uploadForPreview(
   session: CliSession,
   app: App,
   directory: string,
 ): Promise<PreviewUpload> {
+  assertSeesLocalFiles('app preview APP DIRECTORY');
   const { signal } = session;
   const stored = await loadAppSettings(app.name, session);
   if (!stored.hasSettings)

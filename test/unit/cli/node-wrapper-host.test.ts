@@ -66,6 +66,9 @@ it.each([
   'app import old:/srv/shop',
   'app --peer node2 source shop ./shop',
   'app preview shop cart --ask-password',
+  'app preview shop .',
+  'preview shop ../cart',
+  'try shop cart',
   'cluster config set git.key --file=key',
   'run shop web -- sh',
   'port-forward shop db:5432',
@@ -153,4 +156,8 @@ it.each([
   });
   expect((await covey('run shop web -- true', env)).stdout).toMatch(/^container: exec /);
   expect((await covey('cp shop:/data .')).stdout).toMatch(/^host: /);
+});
+
+it('does not run the CLI as process 1 of a container, which would ignore a second Ctrl-C', async () => {
+  expect((await covey('up')).stdout).toMatch(/^container: run .*--init /);
 });
