@@ -17,6 +17,11 @@ import { type OperationResult, type ProgressOptions, showOperationProgress } fro
 const UNDO_TIMEOUT_MS = 10 * 60_000;
 const POLL_INTERVAL_MS = 500;
 
+const UNDOING_NOTICE =
+  'Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.';
+const FINISHING_NOTICE =
+  'Interrupted, but the change is already in effect. Waiting for the remaining steps. Press Ctrl-C again to let them finish in the background.';
+
 /** The calls that start a release, after which the app's URLs are printed. */
 const RELEASE_METHODS = [clusterMethods.Deploy, clusterMethods.Rollback, clusterMethods.ChangeSource];
 
@@ -143,7 +148,8 @@ export async function runOperationOnPeer<Request extends OperationRequest>(
     const { plan } = result;
     if (!signal.aborted || plan === undefined || request.planOnly) throw thrown;
     const id = request.requestId || (await findRequestId(plan, session));
-    const finished = id === undefined ? undefined : await waitForResult(session, plan.app, id);
+    const notice = result.isCommitted ? FINISHING_NOTICE : UNDOING_NOTICE;
+    const finished = id === undefined ? undefined : await waitForResult(session, plan.app, id, notice);
     throw finished === undefined ? thrown : interruptedError(finished, plan);
   }
 }
@@ -170,6 +176,7 @@ async function waitForResult(
   { connection, json }: CliSession,
   app: string,
   id: string,
+  notice: string,
 ): Promise<PastOperation | undefined> {
   const signal = AbortSignal.timeout(UNDO_TIMEOUT_MS);
   let isNoticePrinted = json;
@@ -182,10 +189,7 @@ async function waitForResult(
       // A new app has no history until its first operation has finished.
       if (asCoveyError(thrown).code !== 'not-found') return null;
     }
-    if (!isNoticePrinted)
-      process.stderr.write(
-        'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.\n',
-      );
+    if (!isNoticePrinted) process.stderr.write(`covey: ${notice}\n`);
     isNoticePrinted = true;
     return undefined;
   }

@@ -21,6 +21,8 @@ import { createWarningPrinter } from './warning-text.ts';
 export interface OperationResult {
   plan?: Plan;
   outcome?: Outcome;
+  /** Whether the commit has been reported, after which the operation is no longer undone. */
+  isCommitted?: boolean;
 }
 
 export interface ProgressOptions extends PlanTextOptions {
@@ -55,6 +57,7 @@ export async function showOperationProgress(
       const { plan, step, outcome } = progress;
       if (plan) result.plan = plan;
       if (outcome) result.outcome = outcome;
+      if (step?.id.startsWith('commit@')) result.isCommitted = step.state === 'DONE';
       if (step && isContainerStartStep(step.id)) hasStartedContainers = true;
       await printer.show(progress);
     }

@@ -23,6 +23,11 @@ export interface Lock {
   /** Add this to a transaction that must succeed only while the lock is still held. */
   readonly guard: KvOp;
   /**
+   * Marks the holder as `givesWay` from now on, and calls `onRequested` when another operation waits
+   * for the lock. The lock stays valid until `release`. Does nothing if the lock is lost.
+   */
+  giveWay(onRequested: (reason: CoveyError) => void): Promise<void>;
+  /**
    * Releases the lock. If this throws `unavailable`, the session's TTL frees the lock at the
    * latest.
    */
@@ -88,7 +93,7 @@ export function createLocks(consul: ConsulClient): Locks {
       const fence =
         (wait ? undefined : await acquireWithoutQueue(kv, key, attempt, waitSignal, canWaitFor)) ??
         (await acquireInTurn({ consul, kv }, { key, name, take: attempt }, waitSignal, reportHolder));
-      return monitorLock(kv, key, fence, session, holder.givesWay ?? false);
+      return monitorLock(kv, key, fence, session, holder);
     } catch (error) {
       // If closing fails, the TTL ends the session. The first error is more informative.
       await session.close().catch(() => undefined);
@@ -232,7 +237,7 @@ async function waitUntilFirst(kv: Kv, key: string, ticket: string, signal: Abort
 /**
  * Returns an acquired lock and watches it, so that its signal aborts within milliseconds of a loss.
  */
-function monitorLock(kv: Kv, key: string, fence: number, session: ConsulSession, givesWay: boolean): Lock {
+function monitorLock(kv: Kv, key: string, fence: number, session: ConsulSession, holder: LockHolder): Lock {
   const lost = new AbortController();
   const released = new AbortController();
   const stopWatching = AbortSignal.any([released.signal, session.lost]);
@@ -256,17 +261,24 @@ function monitorLock(kv: Kv, key: string, fence: number, session: ConsulSession,
   };
   void watchForLoss();
 
-  const watchForWaiters = async () => {
+  const watchForWaiters: Lock['giveWay'] = async (onRequested) => {
     for await (const { entries } of kv.watch(queuePrefix(key), stopWatching))
       if (entries.length > 0)
-        return lost.abort(
+        return onRequested(
           new CoveyError(
             'cancelled',
             `Cancelled: another operation is waiting for the lock on ${nameOf(key)}.`,
           ),
         );
   };
-  if (givesWay) void watchForWaiters();
+  if (holder.givesWay) void watchForWaiters((reason) => lost.abort(reason));
+
+  const giveWay: Lock['giveWay'] = async (onRequested) => {
+    // The watch starts first, because Consul may apply a write whose response is lost.
+    void watchForWaiters(onRequested);
+    const value = JSON.stringify({ ...holder, givesWay: true });
+    await kv.transaction([guard, { op: 'lock', key, value, session: session.id }], session.lost);
+  };
 
   let releasing: Promise<void> | undefined;
   const release = () => {
@@ -274,7 +286,7 @@ function monitorLock(kv: Kv, key: string, fence: number, session: ConsulSession,
     releasing ??= session.close();
     return releasing;
   };
-  return { key, fence, guard, signal: AbortSignal.any([session.lost, lost.signal]), release };
+  return { key, fence, guard, signal: AbortSignal.any([session.lost, lost.signal]), giveWay, release };
 }
 
 /**

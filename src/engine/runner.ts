@@ -48,6 +48,8 @@ export interface RunPlanOptions {
    * disconnects.
    */
   holding: AbortSignal;
+  /** Offers the lock to other operations. See `Lock.giveWay`. */
+  giveWay?: (onRequested: (reason: CoveyError) => void) => void;
   /** The timeout of each undo, so that an undo does not hang where the step did. */
   undoTimeoutMs: number;
   /** Each step is recorded here before it starts. */
@@ -66,15 +68,15 @@ export async function runPlan(
   const started: StartedStep[] = [];
   const warnings = new Map<Step, Problem[]>();
   const results = new Map<string, unknown>();
+  const lockOffer = createLockOffer(plan, options.giveWay);
 
   const runStep = async (step: Step, cancelled: AbortSignal): Promise<void> => {
     if (step.afterCommit) {
-      const outcome = await runStepAfterCommit(
-        step,
-        { ...options, journal, signal: options.holding },
-        results,
-      );
-      warnings.set(step, outcome.warnings);
+      const requested = lockOffer.stepStarted(step);
+      const signal = requested ? AbortSignal.any([options.holding, requested]) : options.holding;
+      const outcome = await runStepAfterCommit(step, { ...options, journal, signal }, results);
+      warnings.set(step, outcome.failed && requested?.aborted ? [postponedWarning(step)] : outcome.warnings);
+      lockOffer.stepFinished(step);
       return;
     }
     const entry: StartedStep = { step, result: undefined };
@@ -96,6 +98,45 @@ export async function runPlan(
   }
   return { warnings: plan.steps.flatMap((step) => warnings.get(step) ?? []), results };
 }
+
+/**
+ * Tracks the steps after the commit. Offers the lock once a `givesWay` step is running and the app
+ * depends on none of the unfinished steps.
+ */
+function createLockOffer({ steps }: Plan, giveWay: RunPlanOptions['giveWay']) {
+  const unfinished = new Set(steps.filter(({ afterCommit }) => afterCommit));
+  const interruptible = new Set<Step>();
+  const requested = new AbortController();
+  let isOffered = false;
+
+  function offerIfDue(): void {
+    if (isOffered || interruptible.size === 0) return;
+    isOffered = [...unfinished].every(({ action }) => stepKindOf(action).leftToOthers);
+    if (isOffered) giveWay?.((reason) => requested.abort(reason));
+  }
+
+  return {
+    /** For a `givesWay` step, returns a signal that aborts when another operation requests the lock. */
+    stepStarted(step: Step): AbortSignal | undefined {
+      if (!stepKindOf(step.action).givesWay) return undefined;
+      interruptible.add(step);
+      offerIfDue();
+      return requested.signal;
+    },
+    stepFinished(step: Step): void {
+      unfinished.delete(step);
+      interruptible.delete(step);
+      offerIfDue();
+    },
+  };
+}
+
+const postponedWarning = ({ id, node, title }: Step): Problem =>
+  createWarning('step-postponed', {
+    node,
+    subject: id,
+    message: `Another operation on the app interrupted the step "${title}". ${node} repeats the step in the background.`,
+  });
 
 /** Makes parallel steps take turns, because each write of a journal builds on the previous one. */
 function withSerialWrites(journal: RunPlanOptions['journal']): RunPlanOptions['journal'] {

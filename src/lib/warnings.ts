@@ -150,7 +150,14 @@ export const WARNING_REASONS = {
     'retention-failed',
     'verify-node-skipped',
   ],
-  operation: ['waiting-for-lock', 'step-failed', 'hook-failed', 'undo-note', 'unclassified'],
+  operation: [
+    'waiting-for-lock',
+    'step-failed',
+    'step-postponed',
+    'hook-failed',
+    'undo-note',
+    'unclassified',
+  ],
 } as const;
 
 export type WarningReason = (typeof WARNING_REASONS)[keyof typeof WARNING_REASONS][number];

@@ -129,7 +129,8 @@ const schema = z.object({
 export const buildStep = defineNodeStep({
   schema,
   loadsSource: true,
-  leftToOthers: true, // A slave gets any missing images when it takes over.
+  leftToOthers: true, // A slave fetches missing images in the background.
+  givesWay: true,
   fill: (action, { results }) => {
     const sourceResult =
       action.from === undefined ? undefined : buildResult.safeParse(results.get(action.from)).data;

@@ -24,6 +24,8 @@ interface Traits<A> {
   light?: true;
   /** The step is not retried if it fails after the commit, because another mechanism catches up. */
   leftToOthers?: true;
+  /** After the commit, an operation that needs the lock may cancel this slow step. Requires `leftToOthers`. */
+  givesWay?: true;
   /**
    * With `starts`, the app may run on the node from this step until its undo. With `leaves`, it no
    * longer runs there.

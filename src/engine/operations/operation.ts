@@ -3,6 +3,7 @@ import type { Tenant } from '../../access/people.ts';
 import type { OperationDraft } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import type { Lock } from '../../consul/lock.ts';
 import { splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -125,6 +126,13 @@ async function runWithLocks(
       hasLeftovers = true;
     }
   };
+  const giveWay: Lock['giveWay'] = async (onRequested) => {
+    try {
+      await lock.giveWay(onRequested);
+    } catch (thrown) {
+      logger.warn(`Cannot offer the lock to other operations: ${asCoveyError(thrown).message}`);
+    }
+  };
   try {
     const waitsForAllNodes = kind === 'recover';
     for (const each of dryRun ? [] : [own, ...(source ? [source] : [])]) {
@@ -194,6 +202,7 @@ async function runWithLocks(
           onChange,
           signal,
           holding: lock.signal,
+          giveWay,
           undoTimeoutMs: deps.timeouts.undo,
           journal,
         }).catch(async (error: unknown) => {

@@ -95,13 +95,13 @@ export function planDeploy(input: DeployInput): DeployPlan {
   if (partial) addDetach(steps, input, partial);
   if (data.from === 'snapshots') addSnapshotPromotion(steps, { ...input, choices: data.choices });
   addConvertedReplica(steps, input);
+  addLastStateSaving(steps, input);
   steps.inParallel(() => {
     if (old) addCleanup(steps, input, old);
     addAdditionalNodeCleanup(steps, input);
     addPrune(steps, input, built);
     addSlaveImages(steps, input, built);
   });
-  addLastStateSaving(steps, input);
   if (input.checksSlave) addSlaveCheck(steps, input);
   const warnings = [
     ...(writes?.warning ? [writes.warning] : []),

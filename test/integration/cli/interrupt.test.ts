@@ -58,3 +58,29 @@ test('Ctrl-C identifies a restore without a request ID by the lock that it holds
     end: `covey: Interrupted: the restore of ${app} was undone.`,
   });
 });
+
+test('Ctrl-C after the commit does not announce an undo', async () => {
+  let id = '';
+  let polls = 0;
+  const served = await startFakePeer({
+    Apps: async () => ({ apps: [{ name: app, repo: 'r', branch: 'b', master: 'node1' }] }),
+    async *Deploy({ requestId }, { signal }) {
+      id = requestId;
+      yield { plan };
+      yield { step: { id: 'commit@node1', node: 'node1', title: 'record the release', state: 'DONE' } };
+      yield { warning: 'The copy is slow.' };
+      yield { step: { id: 'build-ready@node2', node: 'node2', title: 'copy the images', state: 'RUNNING' } };
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    },
+    History: async () => ({
+      operations: id && ++polls > 1 ? [{ app, operation: 'deploy', id, outcome: 'done' }] : [],
+    }),
+  });
+  const running = covey(['move', app, '--to', 'node2', ...peerArgs(served)]);
+  for await (const line of running) if (line.includes('The copy is slow.')) running.kill('SIGINT');
+  const { stderr } = await running.catch((error) => error);
+  expect(stderr.split('\n').slice(0, 2)).toEqual([
+    'covey: Interrupted, but the change is already in effect. Waiting for the remaining steps. Press Ctrl-C again to let them finish in the background.',
+    'covey: Interrupted too late: the deploy of shop was completed.',
+  ]);
+});

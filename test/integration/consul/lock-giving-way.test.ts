@@ -86,3 +86,29 @@ describe('a lock held by short background work', () => {
     await (await requested).release();
   });
 });
+
+describe('an operation that starts to give way', () => {
+  it('is notified of a waiter, and holds the lock until it releases it', async () => {
+    const key = 'lock/app/copying';
+    const deploy = await locks.acquire(key, holder('node1', 'deploy'), { wait: false, signal });
+    const restart = () => locks.acquire(key, holder('node2', 'restart'), { wait: false, signal });
+    await expect(restart()).rejects.toMatchObject({ code: 'locked' });
+    const requested = Promise.withResolvers<unknown>();
+    await deploy.giveWay(requested.resolve);
+    const next = restart();
+    expect(await requested.promise).toMatchObject({ code: 'cancelled' });
+    expect(deploy.signal.aborted).toBe(false);
+    expect(await createKv(consul.client).transaction([deploy.guard])).toMatchObject({ ok: true });
+    await deploy.release();
+    await (await next).release();
+  });
+
+  it('does not acquire a lock again that it has lost', async () => {
+    const key = 'lock/app/lost';
+    const deploy = await locks.acquire(key, holder('node1', 'deploy'), { wait: false, signal });
+    await createKv(consul.client).transaction([{ op: 'delete', key }]);
+    await deploy.giveWay(() => undefined);
+    expect(await locks.holder(key)).toBeUndefined();
+    await deploy.release();
+  });
+});

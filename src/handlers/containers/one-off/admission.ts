@@ -36,7 +36,7 @@ export async function admitRun(
 ): Promise<ExistingRecord> {
   const { node, kv } = deps;
   const lock = await readAppLock(kv, app, signal);
-  if (lock && !HARMLESS_OPERATIONS.includes(lock.holder?.operation ?? '')) {
+  if (lock && !lock.holder?.givesWay && !HARMLESS_OPERATIONS.includes(lock.holder?.operation ?? '')) {
     throw new CoveyError(
       'locked',
       `Cannot run the command, because ${app} is ${describeLockHolder(lock.holder)}.`,
