@@ -6,7 +6,7 @@ import { SlowestFirst } from './test/slowest-first.ts';
  * The end-to-end tests that `npm test` runs. They cover the README's guarantees, as listed in
  * docs/design/testing.md.
  */
-const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'up/pause', 'deploy'].map(
+const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'up/pause', 'up/edits', 'deploy'].map(
   (name) => `test/e2e/${name}.test.ts`,
 );
 
@@ -28,6 +28,7 @@ const FULL = [
   'full/uncommitted',
   'full/up/history',
   'full/up/late-lease',
+  'full/up/undo',
   'full/upgrade-0.3.0',
   'full/upgrade-0.4.0',
 ].map((name) => `test/${name}.test.ts`);

@@ -76,7 +76,12 @@ const MAX_HISTORY_BYTES = 16 * 1024;
 /** Longer error messages are truncated. The coordinator's log has the full text. */
 const MAX_MESSAGE_CHARS = 500;
 
-/** A truncated message retains its end, which states what happened to the data. */
+/** Splits off the remarks of an undo. They have a limit of their own, because a cut command is useless. */
+const UNDO_REPORT =
+  /^(.*(?:The operation was undone|and will be retried|before the operation finished)\.)(.*)$/s;
+const MAX_UNDO_REPORT_CHARS = 2_000;
+
+/** A truncated message retains its end, which names the step that failed. */
 const MESSAGE_TAIL_CHARS = 300;
 
 /** How many apps without a record retain their history. */
@@ -234,11 +239,16 @@ function truncateTexts(operation: PastOperation): PastOperation {
   const { error, output } = operation;
   if (output !== undefined && output.length > MAX_MESSAGE_CHARS)
     return truncateTexts({ ...operation, output: `…${output.slice(1 - MAX_MESSAGE_CHARS)}` });
-  if (error === undefined || error.message.length <= MAX_MESSAGE_CHARS) return operation;
-  const message = shortenOutput(error.message, MAX_MESSAGE_CHARS);
-  if (message.length <= MAX_MESSAGE_CHARS) return { ...operation, error: { ...error, message } };
-  const head = message.slice(0, MAX_MESSAGE_CHARS - MESSAGE_TAIL_CHARS - 1);
-  return { ...operation, error: { ...error, message: `${head}…${message.slice(-MESSAGE_TAIL_CHARS)}` } };
+  if (error === undefined) return operation;
+  const [, cause = error.message, undo = ''] = UNDO_REPORT.exec(error.message) ?? [];
+  const message = truncateMessage(cause, MAX_MESSAGE_CHARS) + truncateMessage(undo, MAX_UNDO_REPORT_CHARS);
+  return { ...operation, error: { ...error, message } };
+}
+
+function truncateMessage(text: string, limit: number): string {
+  const message = shortenOutput(text, limit);
+  if (message.length <= limit) return message;
+  return `${message.slice(0, limit - MESSAGE_TAIL_CHARS - 1)}…${message.slice(-MESSAGE_TAIL_CHARS)}`;
 }
 
 function applyLimits(all: readonly PastOperation[]): PastOperation[] {

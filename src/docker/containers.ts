@@ -73,6 +73,8 @@ export interface Container {
   runsDatabaseServer?: true;
   /** Present if it has the variables of a PostgreSQL, MariaDB or MySQL image, and a mount for the data. */
   hasDatabaseFiles?: true;
+  /** The volume that has the data directory of that database. */
+  databaseVolume?: string;
   /** Network -> additional names, such as that of a swarm service, for networks with an address. */
   aliases: Record<string, readonly string[]>;
   /** The `NAME:ALIAS` links through which the container resolves other containers. */
@@ -173,9 +175,7 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(info.Config.Cmd?.[0] && { program: posix.basename(info.Config.Cmd[0]) }),
     exposedPorts: exposedPortsOf(info.Config),
     ...(isDatabase && { runsDatabaseServer: true }),
-    ...(databaseDirectoryOf(parseEnvironment(info.Config.Env ?? []), mountTargets) && {
-      hasDatabaseFiles: true,
-    }),
+    ...databaseFieldsOf(info),
     aliases: Object.fromEntries(joined.map(([name, network]) => [name, aliasesIn(network)])),
     links: [
       ...new Set(Object.values(info.NetworkSettings.Networks ?? {}).flatMap(({ Links }) => Links ?? [])),
@@ -233,6 +233,18 @@ export function parseMember(check: { ExitCode: number; Output: string } | undefi
 /** Whether the container is a task that has exited with status 0, and that Docker does not restart. */
 export const isCompletedTask = ({ state, exitCode, alwaysRestarted, oneOff }: Container): boolean =>
   state === 'exited' && exitCode === 0 && !alwaysRestarted && !oneOff;
+
+function databaseFieldsOf({
+  Config,
+  Mounts,
+}: Docker.ContainerInspectInfo): Pick<Container, 'hasDatabaseFiles' | 'databaseVolume'> {
+  const mounts = (Mounts ?? []).toSorted((a, b) => b.Destination.length - a.Destination.length);
+  const targets = mounts.map(({ Destination }) => Destination);
+  const directory = databaseDirectoryOf(parseEnvironment(Config.Env ?? []), targets);
+  if (directory === undefined) return {};
+  const volume = mounts.find(({ Destination }) => `${directory}/`.startsWith(`${Destination}/`))?.Name;
+  return { hasDatabaseFiles: true, ...(volume && { databaseVolume: volume }) };
+}
 
 /** Matches the name that Docker generates for an anonymous volume. */
 const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;

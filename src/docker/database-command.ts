@@ -3,6 +3,8 @@ import { basename } from 'node:path';
 const SERVER_PROGRAM =
   /^(postgres|mysqld(_safe)?|mariadbd(-safe)?|mongod|(redis|valkey|keydb)-server|memcached|cassandra|sqlservr)$/;
 
+export const isServerProgram = (program: string): boolean => SERVER_PROGRAM.test(program);
+
 /** The script of an official image, which initializes the data and then runs its arguments. */
 const IMAGE_ENTRYPOINT = /entrypoint(\.sh)?$/;
 
@@ -36,6 +38,6 @@ export function runsDatabaseServer(
   const hasScript = IMAGE_ENTRYPOINT.test(words[scriptIndex] ?? '');
   const [program = ''] = words.slice(hasScript ? scriptIndex + 1 : 0);
   // The scripts pass arguments that start with an option to their server.
-  const isServer = SERVER_PROGRAM.test(basename(program)) || (hasScript && program.startsWith('-'));
+  const isServer = isServerProgram(basename(program)) || (hasScript && program.startsWith('-'));
   return isServer && !LOCAL_ONLY.test(words.join(' '));
 }

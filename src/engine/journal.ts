@@ -10,6 +10,7 @@ import { STALL_LIMIT_MS } from '../lib/stalls.ts';
 import { timeoutSignal } from '../lib/timeout.ts';
 import { actionSchema, stepKindOf } from './actions/table.ts';
 import { operationName, type Plan, type Step } from './plan.ts';
+import type { StepResults } from './results.ts';
 
 const stepSchema = z.object({
   id: z.string(),
@@ -90,6 +91,8 @@ export interface Journal {
   undone(step: Step): Promise<void>;
   /** Returns the steps that have started and are not undone. */
   started(): Step[];
+  /** Returns the results of the finished steps, even if they are undone. */
+  results(): StepResults;
   /** Returns the journal's writes for the commit transaction. */
   commitOps(step: Pick<Step, 'id'>): KvOp[];
   /**
@@ -310,6 +313,7 @@ export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJourn
       startedInAdvance = [];
     },
     started: () => startedStepsOf(current).map(({ step }) => step),
+    results: () => new Map(Object.entries(current.results)),
     commitOps: ({ id }) => {
       isInDoubt = true;
       const results = { ...current.results, [id]: null };

@@ -71,6 +71,8 @@ export interface Plan {
   readonly expected?: MoveEstimate;
   /** For a new release of an app with settings on its master: the effect on each service. */
   readonly services?: readonly (ServiceChange & { startFirst: boolean })[] | undefined;
+  /** Set together with `services`: whether an undo restores the volumes. */
+  readonly restoresData?: boolean;
   /** The services for which `--start-first` would avoid the hold of this plan. */
   readonly startFirstCandidates?: readonly string[];
   /** For a release of an app with settings. */

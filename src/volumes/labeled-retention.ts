@@ -1,4 +1,9 @@
-import { BEFORE_COPY_LABEL, bySnapshotDate, type SnapshotName } from './snapshot-name.ts';
+import {
+  BEFORE_COPY_LABEL,
+  BEFORE_DEPLOY_LABEL,
+  bySnapshotDate,
+  type SnapshotName,
+} from './snapshot-name.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -8,24 +13,27 @@ const MAX_AGE_MS = 14 * DAY_MS;
 const RECENT_COPY_COUNT = 5;
 
 /**
- * Returns the labeled snapshots of one volume that have expired. Parts and `before-copy` snapshots
- * expire after two weeks. Until then, the five newest `before-copy` snapshots are retained, and the
- * first of each UTC day, so that a script that copies many files one by one can still be undone.
+ * Returns the labeled snapshots of one volume that have expired. Parts, `before-copy` and `before-deploy`
+ * snapshots expire after two weeks. Until then, the five newest with each label are retained, and the
+ * first of each UTC day, so that a long series of copies or attempts can still be undone.
  * @param now in unix milliseconds
  */
 export function selectExpiredLabeledSnapshots(snapshots: readonly SnapshotName[], now: number): string[] {
   const timeOf = ({ at }: SnapshotName) => (at ?? 0) / 1000;
   const isOld = (snapshot: SnapshotName) => timeOf(snapshot) < now - MAX_AGE_MS;
-  const copies = snapshots
-    .filter(({ kind, mark }) => kind === 'aside' && mark === BEFORE_COPY_LABEL)
-    .toSorted(bySnapshotDate);
-  const days = Map.groupBy(copies, (each) => Math.floor(timeOf(each) / DAY_MS));
-  const retained = new Set([
-    ...copies.slice(-RECENT_COPY_COUNT),
-    ...[...days.values()].map(([first]) => first),
-  ]);
+  const expiredWith = (label: string) => {
+    const copies = snapshots
+      .filter(({ kind, mark }) => kind === 'aside' && mark === label)
+      .toSorted(bySnapshotDate);
+    const days = Map.groupBy(copies, (each) => Math.floor(timeOf(each) / DAY_MS));
+    const retained = new Set([
+      ...copies.slice(-RECENT_COPY_COUNT),
+      ...[...days.values()].map(([first]) => first),
+    ]);
+    return copies.filter((each) => isOld(each) || !retained.has(each));
+  };
   return [
     ...snapshots.filter((each) => each.kind === 'part' && isOld(each)),
-    ...copies.filter((each) => isOld(each) || !retained.has(each)),
+    ...[BEFORE_COPY_LABEL, BEFORE_DEPLOY_LABEL].flatMap(expiredWith),
   ].map(({ name }) => name);
 }

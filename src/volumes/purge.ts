@@ -61,7 +61,7 @@ export interface Purger {
     options: { signal: AbortSignal; removed: (name: string) => void },
   ): Promise<PurgeResult>;
   /**
-   * Removes the expired parts of initial copies and `before-copy` snapshots, of one volume or of all.
+   * Removes the expired parts of initial copies and safety snapshots, of one volume or of all.
    * Otherwise the same as `purge`.
    */
   sweep(options: { volume?: string; signal: AbortSignal; removed: (name: string) => void }): Promise<void>;

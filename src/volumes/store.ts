@@ -150,8 +150,6 @@ interface SnapshotSetOptions extends BtrfsOptions {
   isForReplication?: boolean | undefined;
   /** The set gets a later date than this, in microseconds. */
   after?: number | undefined;
-  /** Volume -> a snapshot to use in place of the live volume. */
-  from?: Readonly<Record<string, string>> | undefined;
   /** Runs the creation of the snapshots, for example while the volumes' writers are frozen. */
   around?: ((snapshot: () => Promise<void>) => Promise<void>) | undefined;
 }
@@ -330,10 +328,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
         volumes,
         async () => {
           const sources = new Map<string, string>();
-          for (const volume of volumes) {
-            const snapshot = options.from?.[volume];
-            sources.set(volume, snapshot ? snapshotPath(snapshot) : await existingVolumePath(volume));
-          }
+          for (const volume of volumes) sources.set(volume, await existingVolumePath(volume));
           return snapshotPathsAsSet(sources, options);
         },
         options.signal,

@@ -40,6 +40,7 @@ export const workflowPlan = (
   expected: null,
   summary: null,
   services: [],
+  restoresData: false,
   steps,
   ...planWarningFields(warnings),
 });

@@ -15,7 +15,7 @@ export const WITHOUT_SETS = {
   },
   gate: {
     isOpen: unexpectedCall,
-    pendingReverts: async () => ({}),
+    pendingReverts: async () => [],
     isSettled: unexpectedCall,
     needsNoConsul: () => false,
   },

@@ -146,6 +146,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   '{} is removed': '{} est supprimé',
   '{} is replaced': '{} est remplacé',
   '{} is replaced without a pause': '{} est remplacé sans interruption',
+  'If this fails, covey restores the previous release and its data.':
+    'En cas d’échec, covey rétablit la version précédente et ses données.',
   'Unchanged: {}': 'Sans changement : {}',
   'No service has changed, so nothing restarts.': 'Aucun service n’a changé, donc rien ne redémarre.',
   step: 'étape',

@@ -195,7 +195,10 @@ function PlanSummary({ reply, isOpen }: { reply: PlanReply; isOpen: boolean }) {
           )}
         </p>
       )}
-      <ServiceChanges services={reply.plan?.services ?? []} />
+      <ServiceChanges
+        services={reply.plan?.services ?? []}
+        restoresData={Boolean(reply.plan?.restoresData)}
+      />
       <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply.plan)]} />
       <details open={isOpen}>
         <summary>{formatCount(steps.length, 'step')}</summary>

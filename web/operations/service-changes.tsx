@@ -8,7 +8,13 @@ function describeChange({ service, change, startFirst }: ServiceChange): string 
 }
 
 /** Shows which services a plan changes, and why. */
-export function ServiceChanges({ services }: { services: readonly ServiceChange[] }) {
+export function ServiceChanges({
+  services,
+  restoresData,
+}: {
+  services: readonly ServiceChange[];
+  restoresData: boolean;
+}) {
   if (services.length === 0) return null;
   const changed = services.filter(({ change }) => change !== 'kept');
   if (changed.length === 0) return <p>{t('No service has changed, so nothing restarts.')}</p>;
@@ -22,6 +28,7 @@ export function ServiceChanges({ services }: { services: readonly ServiceChange[
         </li>
       ))}
       {kept.length > 0 && <li>{t('Unchanged: {}', kept.join(', '))}</li>}
+      {restoresData && <li>{t('If this fails, covey restores the previous release and its data.')}</li>}
     </ul>
   );
 }

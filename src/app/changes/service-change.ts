@@ -29,8 +29,10 @@ const comparedServiceSchema = serviceChangeSchema.extend({
   canRunTwice: z.boolean(),
   /** Whether it resolves the names of other services only when it loads its configuration. */
   cachesAddresses: z.boolean(),
-  /** Whether it uses the host's network, or one on which another project can call it directly. */
+  /** Whether it uses the host's network, or one on which another project can call it. For version 0.4.0. */
   isOnSharedNetwork: z.boolean(),
+  /** Whether it is a known database or cache that nothing outside the app can reach. */
+  isPrivateStore: z.boolean().optional(),
 });
 export type ComparedService = z.output<typeof comparedServiceSchema>;
 

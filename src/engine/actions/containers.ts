@@ -14,25 +14,27 @@ import { delayField } from '../delays.ts';
 import type { OutgoingMoves } from '../guards/outgoing-moves.ts';
 import { imageIdsSchema } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
+import type { HealthDeps } from './health.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import {
-  partialStartSchema,
-  partialStopSchema,
-  removeReleaseContainers,
-  restoreReplaced,
-  startReplacements,
-  stopReplaced,
-} from './partial/replacement.ts';
+  previousReleaseSchema,
+  restorePreviousRelease,
+  stopPreviousRelease,
+  withUndoInput,
+} from './partial/previous-release.ts';
+import { partialStartSchema, removeReleaseContainers, startReplacements } from './partial/replacement.ts';
+import { earlierFaultsOf, faultsFieldOf } from './readiness/earlier-faults.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { startCreatedContainers } from './start-created.ts';
 import { restartRelease, startUnblockedContainers } from './start-dependents.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
 import {
   preStopWarningsOf,
-  stopContainers,
+  stopGracefully,
   stopInDependencyOrder,
   UNDO_GRACE_SECONDS,
 } from './stop-containers.ts';
+import { taskRemarks } from './task-remarks.ts';
 import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
 
 export interface ComposeDeps {
@@ -44,7 +46,7 @@ interface StartDeps extends ComposeDeps, VolumeDeps {
   regainImage: RegainImage;
 }
 
-interface StopDeps extends StartDeps {
+interface StopDeps extends StartDeps, HealthDeps {
   outgoingMoves: Pick<OutgoingMoves, 'begin' | 'end'>;
 }
 
@@ -76,19 +78,26 @@ export const stopStep = defineNodeStep({
     underscores,
     services: serviceSubsetSchema,
     /** Set if the other services keep running. */
-    partial: partialStopSchema.optional(),
+    partial: previousReleaseSchema.optional(),
     /** The new master, if the app stops for a move. */
     movesTo: z.string().optional(),
   }),
-  run: async ({ engine, outgoingMoves }: StopDeps, { folder, project, partial, movesTo }, options) => {
-    if (partial) return stopReplaced(engine, project, partial, options);
+  run: async (deps: StopDeps, { folder, project, partial, movesTo }, options) => {
+    const { engine, outgoingMoves } = deps;
+    if (partial) return stopPreviousRelease(deps, { folder, project, ...partial }, options);
     if (movesTo !== undefined) await outgoingMoves.begin(folder, movesTo);
-    return stopContainers(engine, project, options);
+    const containers = await engine.containers({ project, signal: options.signal });
+    const faults = faultsFieldOf(containers);
+    const result = await stopGracefully(engine, containers, options);
+    return faults ? { ...result, ...faults } : result;
   },
   warnings: preStopWarningsOf,
-  undo: async (deps, action, _result, options) => {
+  fillUndo: (action, results) =>
+    action.partial ? { ...action, partial: withUndoInput(action.partial, results) } : action,
+  undo: async (deps, action, result, options) => {
     const { folder, project, running, underscores, services, only, partial } = action;
-    if (partial) return restoreReplaced(deps, { folder, project }, partial, options);
+    const faults = earlierFaultsOf(result);
+    if (partial) return restorePreviousRelease(deps, { folder, project, ...partial }, faults, options);
     if (action.movesTo !== undefined) await deps.outgoingMoves.end(folder);
     const { signal, report } = options;
     if (!running) return;
@@ -98,7 +107,7 @@ export const stopStep = defineNodeStep({
     const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
     await stopInDependencyOrder(engine, stopping, { signal });
-    const release = { folder, project, underscores, services, only };
+    const release = { folder, project, underscores, services, only, faults };
     await restartRelease(deps, release, { signal, onLine: createLineReporter(report) });
   },
 });
@@ -148,9 +157,11 @@ export const startStep = defineNodeStep({
   },
   undo: async (deps, action, _result, { signal }) => {
     const { partial, newVolumes, isPreview } = action;
-    if (!partial) return undoReleaseStart(deps, action, signal);
+    const tasks = await taskRemarks(deps.engine, action, signal);
+    if (!partial) return [...tasks, ...(await undoReleaseStart(deps, action, signal))];
     await removeReleaseContainers(deps.engine, { ...action, replaced: partial.stopped }, signal);
-    return removeAddedVolumes(deps, newVolumes, await deps.engine.volumes({ signal }), signal, isPreview);
+    const inDocker = await deps.engine.volumes({ signal });
+    return [...tasks, ...(await removeAddedVolumes(deps, newVolumes, inDocker, signal, isPreview))];
   },
 });
 

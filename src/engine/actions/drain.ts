@@ -12,7 +12,8 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
 import { type CutoverTimes, type HealthDeps, siteUpstreamsSchema, waitUntilUp } from './health.ts';
 import { defineNodeStep, serviceSubsetSchema } from './kind.ts';
-import { baselineFieldOf, baselineOf, baselineSchema } from './readiness/baseline.ts';
+import { baselineFieldOf, baselineOf, baselineSchema, sitesThatListened } from './readiness/baseline.ts';
+import { earlierFaultsOf, faultsFieldOf } from './readiness/earlier-faults.ts';
 
 /** Dependencies for waiting until Caddy has no requests in flight to an app. */
 export interface InFlightDeps {
@@ -87,26 +88,35 @@ export const createDrainStep = (network: string) =>
       const finished = new AbortController();
       if (flush) flushInBackground(deps.store, options, finished.signal);
       try {
-        let listed: Promise<string[]> | undefined;
-        const hostsOf = (signal: AbortSignal) => {
-          listed ??= deps.engine
-            .containers({ project, signal })
-            .then((all) => all.flatMap((each) => containerHostNames(each, network)));
+        let listed: Promise<readonly Container[]> | undefined;
+        const list = (signal: AbortSignal) => {
+          listed ??= deps.engine.containers({ project, signal });
           return listed;
         };
+        const hostsOf = async (signal: AbortSignal) =>
+          (await list(signal)).flatMap((each) => containerHostNames(each, network));
         await waitForRequests(deps, { hostsOf, heldFor, direct }, options);
         if (hasSettings) await closeIdleConnections(deps, hostsOf, options);
-        return baseline && { baseline };
+        // If Docker cannot list the containers, the stop reports that.
+        const faults = faultsFieldOf(await list(options.signal).catch(() => []));
+        return baseline ? { baseline, ...faults } : faults;
       } finally {
         finished.abort();
       }
     },
     undo: async (deps, action, result, options) => {
       try {
+        const baseline = baselineOf(result);
+        const before = {
+          baseline,
+          sites: sitesThatListened(action.sites, baseline),
+          faults: earlierFaultsOf(result),
+        };
         // These same containers were running before.
-        const target = { ...action, baseline: baselineOf(result), isKnown: () => true, isUrgent: true };
-        // The maintenance page would otherwise stay until Docker's next health check.
-        await waitUntilUp(deps, { ...target, managesTraffic: action.isMaintenance }, options, network);
+        const target = { ...action, ...before, isKnown: () => true, isUrgent: true };
+        // Clients would otherwise wait for Docker's next health check.
+        const managesTraffic = action.hasSettings || action.isMaintenance;
+        await waitUntilUp(deps, { ...target, managesTraffic }, options, network);
       } catch (thrown) {
         options.signal.throwIfAborted();
         // The held requests must be released even if the app is down.
@@ -120,7 +130,7 @@ export const createDrainStep = (network: string) =>
  * are held by then, and the stop interrupts any that take longer.
  *
  * Undo: waits until the previous release responds on its `sites` again, so that the held requests
- * do not arrive too early.
+ * do not arrive too early. It waits only for what worked before.
  */
 export const drainStep = createDrainStep(CLUSTER_NETWORK);
 

@@ -30,6 +30,7 @@ import {
   pendingFor,
   type ReadinessOptions,
 } from './readiness/container-readiness.ts';
+import { type EarlierFaults, withoutEarlierFaults } from './readiness/earlier-faults.ts';
 import { waitForFailoverStartup } from './readiness/failover-readiness.ts';
 import type { OtherProtocol } from './readiness/probes.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
@@ -203,7 +204,7 @@ export async function waitUntilUp(
     // An undo does not start the containers that the new release has created in advance.
     const isAwaited = ({ id, service, state }: Container) =>
       !except.includes(id) && (only?.includes(service) ?? true) && !(isUrgent && state === 'created');
-    const containers = all.filter(isAwaited);
+    const containers = withoutEarlierFaults(all.filter(isAwaited), target.faults);
     if (!isUrgent) deadline.extend(containers);
     const failedError = (container: Container) =>
       containerFailedError(engine, container, { isAsked: sitesOf(container, sites).length > 0, signal });
@@ -237,7 +238,7 @@ export async function waitUntilUp(
       waiting.map(({ container }) => container),
     );
     if (looping) throw await failedError(looping);
-    if ((containers.length > 0 || only?.length === 0) && waiting.length === 0) {
+    if ((all.some(isAwaited) || only?.length === 0) && waiting.length === 0) {
       const replaced = new Set(containers.map(({ service }) => service));
       return [...containers, ...all.filter((each) => !isAwaited(each) && !replaced.has(each.service))];
     }
@@ -298,6 +299,8 @@ interface ReadinessTarget {
   /** covey runs the app's health checks early and waits for its databases. */
   managesTraffic?: boolean | undefined;
   baseline?: Baseline | undefined;
+  /** The faults from before the operation, which an undo ignores. */
+  faults?: EarlierFaults;
   /** The app's usual startup time in milliseconds, during which it may return server errors. */
   startup?: number | undefined;
   onOtherProtocol?: ReadinessOptions['onOtherProtocol'];

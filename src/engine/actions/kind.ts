@@ -55,6 +55,8 @@ export interface NodeStepKind<A, Deps = unknown> extends Traits<A> {
   undo: ((deps: Deps, action: A, result: unknown, options: ActionOptions) => Promise<unknown>) | null;
   /** Completes the action just before it runs. Returns undefined to skip it. Errors: `failed`. */
   fill?(action: A, given: FillContext): A | undefined;
+  /** Completes the action before its undo. `results` include those of the steps that are undone. */
+  fillUndo?(action: A, results: StepResults): A;
   /** The step loads the fetched source and does not change it. See `withSourceCache`. */
   loadsSource?: true;
   /** The app works without this step, so it is skipped if an older peer does not support it. */

@@ -1,25 +1,36 @@
 import { z } from 'zod';
 import { snapshotSubvolume } from '../../volumes/btrfs.ts';
 import { subvolumeExists } from '../../volumes/replace.ts';
-import { FROM_BACKUP_LABEL, removedSnapshotNameOf, type SnapshotName } from '../../volumes/snapshot-name.ts';
+import { FROM_BACKUP_LABEL, REMOVED_LABEL, type SnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { defineNodeStep } from './kind.ts';
 
 /**
  * Copies a plain snapshot to a safety snapshot with the same date, which no retention pattern
  * removes. The plain one stays, because a restore selects plain snapshots by their time.
+ * Returns the name of the copy, or undefined if the snapshot does not exist.
  */
+export async function copyToSafetySnapshot(
+  store: Pick<VolumeStore, 'snapshotPath'>,
+  snapshot: string,
+  label: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const name = `${snapshot}@+${label}`;
+  const [source, target] = [store.snapshotPath(snapshot), store.snapshotPath(name)];
+  if (await subvolumeExists(target)) return name;
+  if (!(await subvolumeExists(source))) return undefined;
+  await snapshotSubvolume(source, target, { readonly: true, signal });
+  return name;
+}
+
+/** Saves a plain snapshot as the last state of a removed volume. */
 export async function saveLastState(
   store: Pick<VolumeStore, 'snapshotPath'>,
   snapshot: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const [source, target] = [
-    store.snapshotPath(snapshot),
-    store.snapshotPath(removedSnapshotNameOf(snapshot)),
-  ];
-  if ((await subvolumeExists(source)) && !(await subvolumeExists(target)))
-    await snapshotSubvolume(source, target, { readonly: true, signal });
+  await copyToSafetySnapshot(store, snapshot, REMOVED_LABEL, signal);
 }
 
 /** Saves the last snapshots of earlier volumes whose names the app now uses. */

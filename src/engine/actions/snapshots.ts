@@ -1,21 +1,18 @@
 import { z } from 'zod';
-import { restoreCommandOf } from '../../app/suggested-commands.ts';
-import type { Container } from '../../docker/engine.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
-import type { ActionOptions, ReportStepProgress } from './action.ts';
+import type { ReportStepProgress } from './action.ts';
 import { defineNodeStep } from './kind.ts';
 import {
-  type KeptData,
-  type KeptDataDeps,
+  countersField,
   keptDataSchema,
   keptServicesSchema,
   prepareKeptData,
-  withDirectCalls,
+  revertAroundKeptStores,
 } from './partial/kept-data.ts';
-import { stopContainers, stopInDependencyOrder } from './stop-containers.ts';
+import { stopContainers } from './stop-containers.ts';
 import { revertVolumes, type VolumeDeps } from './volume-undo.ts';
 
 /** Snapshots all volumes of an app at the same instant. See volumes/sets.ts. */
@@ -61,13 +58,19 @@ export const snapshotStep = defineNodeStep({
     action.kept && action.needsHold && heldFor === undefined
       ? { ...action, kept: { ...action.kept, isHeld: false } }
       : action,
+  fillUndo: (action, results) => {
+    const counters = [...results.values()]
+      .map((each) => countersField.safeParse(each).data?.counters)
+      .find(Boolean);
+    return action.kept ? { ...action, kept: { ...action.kept, counters } } : action;
+  },
   run: async (
-    deps: VolumeDeps & SnapshotSetDeps & KeptDataDeps,
+    deps: VolumeDeps & SnapshotSetDeps,
     { volumes, label, project = '', kept },
     { signal, report, mandate },
   ) => {
     const { store, sets } = deps;
-    const limits = kept && { keptData: await prepareKeptData(deps, { project, ...kept }, signal) };
+    const limits = kept && { keptData: await prepareKeptData(deps.engine, { project, ...kept }, signal) };
     if (!label && sets?.isUsedBy(mandate.app)) {
       const live = await store.list();
       const existing = volumes.filter((volume) => live.includes(volume));
@@ -89,11 +92,8 @@ export const snapshotStep = defineNodeStep({
     const { snapshots } = snapshotResult.parse(result);
     if (project && kept) {
       const { keptData } = z.object({ keptData: keptDataSchema }).parse(result);
-      return revertAroundKeptServices(
-        deps,
-        { project, snapshots, kept: kept.services, ...keptData },
-        options,
-      );
+      if (keptData.reachable.length > 0) return [];
+      return revertAroundKeptStores(deps, { project, snapshots, ...kept, ...keptData }, options);
     }
     // A container that has a volume mounted would keep writing to the replaced data.
     if (project) await stopContainers(engine, project, { signal, report });
@@ -111,64 +111,6 @@ export const snapshotStep = defineNodeStep({
     return revertVolumes(deps, changed, { signal, app: mandate.app });
   },
 });
-
-/**
- * Reverts the volumes of a partial deploy that have changed, except the spared ones. The kept services
- * are stopped only if one of them uses such a volume. Returns remarks for the user.
- */
-async function revertAroundKeptServices(
-  deps: VolumeDeps,
-  undo: { project: string; snapshots: Record<string, string>; kept: readonly string[] } & KeptData,
-  { signal, mandate }: ActionOptions,
-): Promise<string[]> {
-  const { engine, store } = deps;
-  const { project, snapshots, kept } = undo;
-  const containers = await engine.containers({ project, signal });
-  const isKept = ({ service, oneOff }: Container) => kept.includes(service) && !oneOff;
-  // A restarted peer may have started the replaced services.
-  await stopInDependencyOrder(
-    engine,
-    containers.filter((each) => !isKept(each)),
-    { signal },
-  );
-  const { spared, buffering, reachable } = await withDirectCalls(
-    engine,
-    undo,
-    containers.filter(isKept),
-    signal,
-  );
-  const findChanged = async (isRetained: boolean) => {
-    const changed: [string, string][] = [];
-    for (const [volume, name] of Object.entries(snapshots))
-      if (
-        spared.includes(volume) === isRetained &&
-        !(await isVolumeAtSnapshot(store, volume, name, { signal }))
-      )
-        changed.push([volume, name]);
-    return changed;
-  };
-  const volumes = (await findChanged(false)).map(([volume]) => volume);
-  const usesChanged = ({ mounts }: Container) => mounts.some(({ name = '' }) => volumes.includes(name));
-  // The other services may have connections to the one that restarts, or caches of its data.
-  if (containers.filter(isKept).some(usesChanged)) {
-    const stopping = containers.filter((each) => usesChanged(each) || !buffering.includes(each.service));
-    await stopInDependencyOrder(engine, stopping, { signal });
-  }
-  // A service that has been stopped may have written to further volumes.
-  const remarks = await revertVolumes(deps, await findChanged(false), { signal, app: mandate.app });
-  const left = await findChanged(true);
-  if (left.length === 0) return remarks;
-  const reason =
-    reachable.length > 0
-      ? `clients could still reach ${reachable.join(', ')}`
-      : `the snapshot lacks the data that ${buffering.join(', ')} had in memory`;
-  const command = restoreCommandOf(mandate.app, Object.values(snapshots));
-  const names = left.map(([volume]) => volume).join(', ');
-  return [
-    ...remarks,
-    `did not restore ${names}, because ${reason}. To restore all data anyway, run \`${command}\``,
-  ];
-}
 
 /** Takes a snapshot of each volume at a user's request. Result: `snapshotResult`. */
 export const keepStep = defineNodeStep({

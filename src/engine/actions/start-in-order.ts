@@ -4,6 +4,7 @@ import { servicesWithStartActions, startConditionsOf } from '../../docker/compos
 import { startTimeoutMs } from '../../docker/compose/timeouts.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import { type EarlierFaults, withoutFaultyConditions } from './readiness/earlier-faults.ts';
 import { startWhenConditionsAreMet } from './start-conditions.ts';
 
 export interface StartInOrderDeps {
@@ -17,6 +18,8 @@ export interface ExistingRelease {
   underscores?: boolean | undefined;
   /** The services to start. Absent means all that have a container. */
   only?: readonly string[] | undefined;
+  /** No service waits for one that did not work before the operation. */
+  faults?: EarlierFaults;
 }
 
 export type StartInOrderOptions = { signal: AbortSignal; onLine?: (line: string) => void } & Pick<
@@ -37,7 +40,10 @@ export async function startInOrder(
   const { folder, project, only } = release;
   const model = await readPinnedModel(folder);
   const start = createContainerStarter(deps, release, model, options);
-  const [conditions, timeoutMs] = [startConditionsOf(model), startTimeoutMs(model)];
+  const [conditions, timeoutMs] = [
+    withoutFaultyConditions(startConditionsOf(model), release.faults),
+    startTimeoutMs(model),
+  ];
   await startWhenConditionsAreMet(
     deps.engine,
     { project, only, conditions, timeoutMs, start },

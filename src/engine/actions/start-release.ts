@@ -11,6 +11,7 @@ import { pollUntil } from '../../lib/retry.ts';
 import { normalizeContainerNames } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
 import { excuseInterruption, waitWhileFrozen } from './interruptions.ts';
+import type { EarlierFaults } from './readiness/earlier-faults.ts';
 import { startInOrder } from './start-in-order.ts';
 
 /** Fetches a release's lost image from any node that has it. Returns false if none does. */
@@ -38,6 +39,8 @@ interface FetchedRelease {
   services?: readonly string[] | undefined;
   /** Starts only these, and leaves the containers of the other services as they are. */
   only?: readonly string[] | undefined;
+  /** See `ExistingRelease`. Compose would wait for the unhealthy services. */
+  faults?: EarlierFaults;
 }
 
 type StartOptions = { signal: AbortSignal; onLine?: (line: string) => void } & UpOptions;
@@ -63,7 +66,8 @@ export async function startRelease(
   const mayCheckEarly =
     !options.noStart &&
     !services &&
-    (release.managesTraffic ?? (await readReleaseModel(folder)).managesTraffic);
+    (release.faults?.unhealthy.length ||
+      (release.managesTraffic ?? (await readReleaseModel(folder)).managesTraffic));
   const checksEarly = mayCheckEarly && awaitsHealthChecks(await readPinnedModel(folder));
   const start = async () => {
     // `compose start` would also start the dependencies of a service.

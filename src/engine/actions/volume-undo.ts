@@ -79,7 +79,10 @@ export async function revertVolumes(
     return [...remarks, ...[...saved].map(([volume, name]) => savedRemark(volume, name))];
   const list = `${saved.size > 1 ? 'volumes' : 'volume'} ${[...saved.keys()].join(', ')}`;
   const command = restoreCommandOf(app, [...saved.values()]);
-  return [...remarks, `saved ${list} before the undo. To get that data back, run \`${command}\``];
+  return [
+    ...remarks,
+    `restored the earlier data, and saved ${list} before the undo. To get that data back, run \`${command}\``,
+  ];
 }
 
 /**

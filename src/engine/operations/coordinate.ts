@@ -60,6 +60,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   const key = `${APP_PREFIX}${committedName}`;
   let generation = context.generation ?? NO_RECORD_GENERATION;
   let heldForMs: number | undefined;
+  let heldBeforeUndoMs: number | undefined;
   const heldSteps: HeldStep[] = [];
   let startupMs: number | undefined;
   let unreachable: string[] = [];
@@ -214,7 +215,10 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
   return {
     generation: () => generation,
     /** Describes the wait of the held requests, once the commit or an undo has released them. */
-    wait: () => (heldForMs === undefined ? undefined : describeWait(heldForMs, heldSteps)),
+    wait: () =>
+      heldForMs === undefined
+        ? undefined
+        : describeWait(heldForMs, heldSteps, heldForMs - (heldBeforeUndoMs ?? heldForMs)),
     /** Returns how long the app's containers took to start and become ready, if they were started. */
     startupMs: () => startupMs,
     silentNodes: () => unreachable,
@@ -228,11 +232,13 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
       },
       undo: async (step, result, options) => {
         const kind = stepKindOf(step.action);
+        heldBeforeUndoMs ??= hold.age();
         if (kind.by === 'coordinator') return kind.undo?.(coordinatorDeps, step.action, options.signal);
         // These steps leave nothing to undo, and the node may be down or may not support them.
         if (kind.optional || step.app !== undefined) return undefined;
         await preventSecondWriter(deps, context, step, options);
-        return performer.undo(step, result, options);
+        const action = kind.fillUndo?.(step.action, journal.results()) ?? step.action;
+        return performer.undo({ ...step, action }, result, options);
       },
     } satisfies Performer,
   };

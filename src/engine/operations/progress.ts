@@ -49,6 +49,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
         },
       }),
       services: [...(plan.services ?? [])],
+      ...(plan.restoresData && { restoresData: true }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),
     },
   });

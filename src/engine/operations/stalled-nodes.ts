@@ -143,8 +143,9 @@ export function waitingForStalledNodes(deps: StalledNodeDeps, performer: Perform
         return whileReachable(nodesOf(step), urgent, options, (signal) =>
           performer.run(step, { ...options, signal }),
         );
-      if (action.kind === 'drain' || (action.kind === 'stop' && action.services === undefined))
-        downOn ??= node;
+      const stopsApp =
+        action.kind === 'stop' && action.services === undefined && action.partial?.services.length !== 0;
+      if (action.kind === 'drain' || stopsApp) downOn ??= node;
       return whileReachable(nodesOf(step), limitOf, options, (signal) =>
         runUntilConnected(step, { ...options, signal }),
       );

@@ -45,10 +45,18 @@ const APP_DELAYS: Record<AppDelay['reason'], { cause: (services: string) => stri
 const LARGE_TRANSFER_BYTES = 50_000_000;
 
 /** Describes a wait of `heldMs` by its largest cause. Returns undefined if there are no steps. */
-export function describeWait(heldMs: number, steps: readonly HeldStep[]): RequestWait | undefined {
+export function describeWait(
+  heldMs: number,
+  steps: readonly HeldStep[],
+  undoMs = 0,
+): RequestWait | undefined {
   const [longest] = steps.toSorted((a, b) => b.ms - a.ms);
   if (longest === undefined) return undefined;
   const times = { heldMs: Math.round(heldMs), causeMs: Math.round(longest.ms) };
+  if (undoMs > longest.ms) {
+    const cause = 'the undo, until the previous release was ready again';
+    return { ...times, causeMs: Math.round(undoMs), services: [], reason: 'undo', cause, fix: '' };
+  }
   const delay = delayOf(longest.result);
   // A restart stops and starts in one step, and its delay may be the smaller part.
   if (delay === undefined || delay.ms < longest.ms / 2)

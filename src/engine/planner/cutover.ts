@@ -92,7 +92,9 @@ const needsNextSites = ({ old, next }: Cutover): boolean =>
 
 /** Warns if the plan stops containers that have a long `stop_grace_period`. */
 export function slowStopWarnings(steps: readonly Step[], { slowStop = 0 }: NodeSurvey): Problem[] {
-  if (slowStop === 0 || !steps.some(({ action }) => ['stop', 'restart'].includes(action.kind))) return [];
+  const stops = ({ action }: Step) =>
+    action.kind === 'stop' ? action.partial?.services.length !== 0 : action.kind === 'restart';
+  if (slowStop === 0 || !steps.some(stops)) return [];
   const message = `The app's containers may take up to ${slowStop + 10} s to stop, because of their \`stop_grace_period\`. No request is served during that time.`;
   if (slowStop <= MAX_EXTRA_HOLD_S) return [createWarning('slow-stop', { message })];
   return [
@@ -138,7 +140,7 @@ export function volumeInUseWarnings(
   { others = [] }: Pick<NodeSurvey, 'others'>,
 ): Problem[] {
   const snapshotted = new Set(
-    steps.flatMap(({ action }) => (action.kind === 'snapshot' ? action.volumes : [])),
+    steps.flatMap(({ action }) => (action.kind === 'snapshot' && !action.kept?.direct ? action.volumes : [])),
   );
   const replaced = new Set(
     steps.flatMap(({ action }) =>

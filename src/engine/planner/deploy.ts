@@ -25,7 +25,7 @@ import {
 } from './driver-change.ts';
 import { postMigrateScriptOf } from './migrate.ts';
 import { addDetach, addPartialDeploy, findPartialDeploy, serviceChangesOf } from './partial.ts';
-import { partialDeployWarnings } from './partial-warnings.ts';
+import { keptDataWarnings, restoresDataOnFailure } from './partial-undo.ts';
 import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
   addAdmit,
@@ -114,8 +114,8 @@ export function planDeploy(input: DeployInput): DeployPlan {
     ...(isServedByOtherNodes(input) ? [] : slowStopWarnings(steps.list, input.oldSurvey ?? survey)),
     ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
     ...balanceWarnings(input),
-    ...startFirstWarnings(input, startFirstOrReason),
-    ...(partial ? partialDeployWarnings(input, partial, steps.list) : []),
+    ...startFirstWarnings(input, partial?.startFirstObstacle ?? startFirstOrReason),
+    ...(partial ? keptDataWarnings(input, steps.list) : []),
     ...volumeInUseWarnings(steps.list, survey),
     ...(input.warnings ?? []),
     ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
@@ -144,7 +144,10 @@ export function planDeploy(input: DeployInput): DeployPlan {
         ...(review && { dns: review.dns, undecidedLabels: review.undecidedLabels }),
       },
     }),
-    ...(input.comparison && { services: serviceChangesOf(input, sideBySide?.services) }),
+    ...(input.comparison && {
+      services: serviceChangesOf(input, sideBySide?.services),
+      restoresData: restoresDataOnFailure(steps.list),
+    }),
     ...(partial && { startFirstCandidates: partial.startFirstCandidates }),
     ...(expected && { expected }),
     sources: { images: built, data: previousData },

@@ -8,6 +8,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
+import { findOtherWriters, hasOwnVolumes } from './partial-undo.ts';
 import { knownGoodServices } from './release-steps.ts';
 import { addStandIn, type StartFirstDeploy } from './start-first.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
@@ -102,23 +103,37 @@ export function addPartialDeploy(
   const isCreated = addPrepare(steps, input, partial, newVolumes);
   const old = before.record;
   if (needsHold) addHold(steps, { project, old, next: record, survey, nextSurvey: survey, inMaintenance });
-  const running = namesOf(kept.filter(({ containers }) => containers.some(({ isRunning }) => isRunning)));
+  const staying = kept.filter(({ containers }) => containers.some(({ isRunning }) => isRunning));
+  const running = namesOf(staying);
+  const writers = findOtherWriters(input, staying);
   /** Returns the services that should run: those of `services`, and the kept ones that run now. */
   const toStart = (services: readonly ComparedService[], stops: AppRecord) =>
     [...namesOf(services), ...running].filter((service) => !isServiceStopped(stops, service));
-  // Even if nothing is stopped here, the undo of a snapshot may stop services, which this undo starts.
-  if (leaving.length > 0 || needsHold) {
+  // Even if nothing is stopped here, the undo of this step checks that the previous release still works.
+  if (leaving.length > 0 || needsHold || (changed.length > 0 && old.volumes.length > 0)) {
+    const isTask = ({ service, role }: ComparedService) =>
+      role === 'prerequisite' || survey.containers.some((each) => each.service === service && each.completed);
     const title = leaving.length > 0 ? `stop ${namesOf(leaving).join(', ')}` : 'record the running services';
     steps.add(master, title, {
       kind: 'stop',
       ...deploymentOf(input.root, name, project, old),
       images: survey.images,
       running: true,
-      partial: { services: namesOf(leaving), restarts: toStart(leaving, old), next: releaseDir },
+      partial: {
+        services: namesOf(leaving),
+        restarts: [...toStart(leaving, old), ...(startFirst?.services ?? [])],
+        next: releaseDir,
+        tasks: namesOf(leaving.filter(isTask)),
+        sites: upstreamsOf(old),
+        snapshotStep: `${needsHold ? 'snapshot' : 'keep'}@${master}`,
+        ...(needsHold &&
+          writers.length === 0 && { stores: namesOf(staying.filter((each) => hasOwnVolumes(input, each))) }),
+        ...(!hasHold(steps) && { measures: true }),
+      },
     });
     addMountCopy(steps, input);
   }
-  const snapshotStep = addSnapshot(steps, input, partial, running);
+  const snapshotStep = addSnapshot(steps, input, partial, { running, writers });
   if (changed.length > 0) {
     const names = namesOf(arriving).join(', ');
     const title = names === '' ? 'remove the old containers' : `start ${names}`;
@@ -186,8 +201,8 @@ function addPrepare(
 function addSnapshot(
   steps: PlanBuilder,
   input: DeployInput,
-  { before, kept, needsHold }: PartialDeploy,
-  running: string[],
+  { before, needsHold }: PartialDeploy,
+  { running, writers }: Record<'running' | 'writers', string[]>,
 ): string {
   const { identity, record, survey, inMaintenance, jointlyWritten = [] } = input;
   const seeded = volumesToSeed(input).map(({ name }) => name);
@@ -208,27 +223,21 @@ function addSnapshot(
   if (volumes.length === 0) return '';
   const title = 'take a snapshot of each volume';
   if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes, skipsMissing: true });
-  const isHolding = steps.list.some(({ action }) => action.kind === 'hold');
-  const direct = namesOf(
-    kept.filter((each) => running.includes(each.service) && hasDirectClients(input, each)),
-  );
+  const isHolding = hasHold(steps);
   return steps.add(record.master, title, {
     kind: 'snapshot',
     volumes,
     project: identity.project,
-    kept: { services: running, isHeld: isHolding || inMaintenance, ...(direct.length > 0 && { direct }) },
+    kept: {
+      services: running,
+      isHeld: isHolding || inMaintenance,
+      ...(writers.length > 0 && { direct: writers }),
+    },
     ...(isHolding && { needsHold: true }),
   });
 }
 
-/** Whether clients can reach the service without the proxies, which therefore cannot hold them. */
-function hasDirectClients(
-  { release }: DeployInput,
-  { service, isOnSharedNetwork }: ComparedService,
-): boolean {
-  const ports = (release.summary?.ports ?? []).filter((port) => port.service === service);
-  return isOnSharedNetwork || ports.some(({ reach }) => reach === 'master' || reach === 'loopback');
-}
+const hasHold = (steps: PlanBuilder): boolean => steps.list.some(({ action }) => action.kind === 'hold');
 
 /** Adds the step that follows the commit if a kept service has lost its last route. */
 export function addDetach(steps: PlanBuilder, input: DeployInput, { kept }: PartialDeploy): void {

@@ -65,7 +65,7 @@ export function startFirstWarnings(
   return isDenied ? [startFirstUnavailableWarning(input, startFirst)] : [];
 }
 
-export function startFirstUnavailableWarning({ release, comparison }: DeployInput, reason: string): Problem {
+function startFirstUnavailableWarning({ release, comparison }: DeployInput, reason: string): Problem {
   const isPartial = comparison !== undefined && 'services' in comparison;
   const effect = isPartial ? 'The changed services are stopped' : 'The app is stopped';
   const message = `${effect} for this deploy. Start-first is not possible for ${release.swap?.services.join(', ')}, because ${reason}.`;

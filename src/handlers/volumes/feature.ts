@@ -66,7 +66,6 @@ export async function volumesFeature({
   guards,
   cluster,
   engine,
-  proxies,
   metrics,
 }: Core): Promise<VolumesFeature> {
   const { node, kv, members, logger } = cluster;
@@ -143,7 +142,6 @@ export async function volumesFeature({
         store,
         mounts,
         mountAccess: createMountAccess({ socket: config.docker.socket }),
-        caddyRequests: proxies.requests,
       }),
       transferSteps.bind({ sets, store, handOff, isPinned }),
     ],

@@ -21,7 +21,6 @@ const roles = {
     response.end(existsSync('/data/entries') ? readFileSync('/data/entries') : '');
   }).listen(9000),
   web: () => BROKEN ? fail('from-broken-web') : createServer(async (request, response) => {
-    if (request.url === '/stream') return response.writeHead(200).write('open');
     const body = request.url === '/' ? TITLE : await store(request.url, request.method).catch(() => undefined);
     response.writeHead(body === undefined ? 500 : 200).end(body);
   }).listen(8080),

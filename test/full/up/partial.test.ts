@@ -1,8 +1,7 @@
 // The tests run in order, on one app.
 
-import { get } from 'node:https';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { address, copyImageToMachines } from '../../../lab/lab.ts';
+import { copyImageToMachines } from '../../../lab/lab.ts';
 import { must, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { SHOP_COMPOSE, SHOP_FILES } from '../../e2e/up/shop-project.ts';
@@ -120,15 +119,19 @@ it('replaces a service whose mounted files have changed, and runs the task that 
   expect(await page('/config')).toBe('two');
 });
 
-it('restores the data after a release that exits at once, and prints its error once', async () => {
-  const { output, entries } = await setVariable('BROKEN_WEB=yes', FAILED);
+it('keeps the other services running after a release that exits at once, and prints its error once', async () => {
+  const { output, entries, restarted } = await setVariable('BROKEN_WEB=yes', FAILED);
   expect(output.match(/cannot start: from-broken-web/g)).toHaveLength(1);
-  expect(entries).not.toContain('from-broken-web');
+  expect(output).toContain('did not restore the data, because store, worker may have written to it');
+  expect(entries).toContain('from-broken-web');
+  expect(restarted).toEqual(['web']);
   expect(await page('/')).toBe('second');
 });
 
-it('holds requests for a migration alone, and restores the data if it fails', async () => {
-  expect((await setVariable('MIGRATION=fails', FAILED)).entries).not.toContain('from-broken-migration');
+it('holds requests for a migration alone, and says that it has run if it fails', async () => {
+  expect((await setVariable('MIGRATION=fails', FAILED)).output).toContain(
+    'had run the task migrate (failed)',
+  );
   expect((await setVariable('MIGRATION=2')).restarted).toEqual(['migrate']);
 });
 
@@ -140,15 +143,11 @@ it('holds no requests for a background service, and leaves the data alone if it 
   expect(output).not.toMatch(/Requests waited/i);
 });
 
-it('does not restore the data while a client has a stream to a kept service', async () => {
-  const options = { host: await address('node3'), servername: HOST, path: '/stream', ca };
-  const headers = { host: HOST, accept: 'text/event-stream' };
-  const stream = await new Promise((resolve, reject) =>
-    get({ ...options, headers }, resolve).on('error', reject),
-  );
-  const { output, entries } = await setVariable('MIGRATION=fails', FAILED).finally(() => stream.destroy());
-  expect(output).toContain('because clients could still reach web');
-  expect(entries).toContain('from-broken-migration');
+it('restores the data if no service has kept running', async () => {
+  const count = (entries: string[]) => entries.filter((entry) => entry === 'from-broken-web').length;
+  const brokenEntries = count((await page('/all')).split('\n'));
+  const { entries } = await change(['up', '--yes', '--force-recreate', '--env', 'BROKEN_WEB=yes'], FAILED);
+  expect(count(entries)).toBe(brokenEntries);
 });
 
 it('replaces only the changed service in a rollback of the code', async () => {

@@ -32,8 +32,8 @@ const replicatedEntries = () =>
   );
 
 /** Runs `observe` while a deploy waits for the new container of `web`, and then lets the deploy finish. */
-async function duringDeploy(title: string, observe: () => Promise<void>): Promise<void> {
-  const deploying = laptop.attempt(APP, ['env', 'set', APP, `TITLE=${title}`]);
+async function duringDeploy(title: string, observe: () => Promise<void>, ...flags: string[]): Promise<void> {
+  const deploying = laptop.attempt(APP, ['up', '--yes', '--env', `TITLE=${title}`, ...flags]);
   const findNew = `for id in $(${containersOf('web')}); do docker exec $id printenv TITLE | grep -qx ${title} && echo $id; done; true`;
   const id = await eventually(async () => (await must('node1', 'sh', '-c', findNew)).trim(), Boolean);
   try {
@@ -81,17 +81,21 @@ it('replicates the writes that the old release confirms during a start-first dep
 
 it('reports the lag during a deploy whose undo would restore the data', async () => {
   await laptop.covey(APP, 'up', '--start-first', '', '--yes');
-  await duringDeploy('third', async () => {
-    await must(
-      'node1',
-      'sh',
-      '-c',
-      `docker exec $(${containersOf('store')}) sh -c 'echo uncommitted >> /data/entries'`,
-    );
-    const [problem] = await eventually(lateReplicas, (late) => late.length > 0, 80_000, 2_000);
-    expect(problem?.fix).toContain('waiting for the running deploy');
-    expect(await replicatedEntries()).not.toContain('uncommitted');
-  });
+  await duringDeploy(
+    'third',
+    async () => {
+      await must(
+        'node1',
+        'sh',
+        '-c',
+        `docker exec $(${containersOf('store')}) sh -c 'echo uncommitted >> /data/entries'`,
+      );
+      const [problem] = await eventually(lateReplicas, (late) => late.length > 0, 80_000, 2_000);
+      expect(problem?.fix).toContain('waiting for the running deploy');
+      expect(await replicatedEntries()).not.toContain('uncommitted');
+    },
+    '--force-recreate',
+  );
   await eventually(replicatedEntries, (entries) => entries.includes('uncommitted'), 20_000, 1_000);
   await eventually(lateReplicas, (late) => late.length === 0, 20_000, 1_000);
 });

@@ -66,7 +66,7 @@ describe('the undo of a redeploy', () => {
     const [saved, ...more] = await safetySnapshots();
     expect([saved?.mark, await inSnapshot(saved?.name), more]).toEqual(['undone', 'before, order 4711', []]);
     expect(remarks).toEqual([
-      `saved volume ${DATA} before the undo. To get that data back, run \`covey snapshot restore ${APP} --snapshot ${saved?.name}\``,
+      `restored the earlier data, and saved volume ${DATA} before the undo. To get that data back, run \`covey snapshot restore ${APP} --snapshot ${saved?.name}\``,
     ]);
   });
 

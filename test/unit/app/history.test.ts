@@ -217,6 +217,17 @@ describe('light entries in the history', () => {
     expect(ids(history)).toEqual([...deploys, ...runs.slice(-10)]);
   });
 
+  it('retains the complete report of an undo, with its command', () => {
+    const flags = numbered('shop_volume', 8).map(
+      (name) => `--snapshot ${name}@2026-03-01T09:42:50.589793@+undone`,
+    );
+    const report = `The operation was undone. n1 had run the task migrate (failed). Run \`covey snapshot restore shop ${flags.join(' ')}\`.`;
+    const error = { code: 'failed', message: `${'x'.repeat(900)}. ${report}` };
+    const message = historyOf([failed('a', { error })])[0]?.error?.message;
+    expect(message).toContain(report);
+    expect(message?.length).toBeLessThan(500 + report.length);
+  });
+
   it('drops light entries before operations if the history exceeds its size limit', () => {
     const error = { code: 'failed', message: 'x'.repeat(500) };
     const deploys = numbered('deploy', 20);

@@ -29,6 +29,7 @@ import type { BuildDeps } from '../images.ts';
 import { defineNodeStep, releaseLocationFields } from '../kind.ts';
 import { addCoupledServices } from './coupled-services.ts';
 import { cachesAddresses, mayAcceptConnections } from './running-programs.ts';
+import { isConfinedToApp, isStore } from './stores.ts';
 
 const schema = z.object({
   kind: z.literal('compare'),
@@ -232,7 +233,7 @@ function declaredRoleOf(
   return isReachable || conditions.length > 0 ? 'server' : undefined;
 }
 
-function containerFactsOf(name: string, { next, sharedNetworks, containersOf }: ComparedReleases) {
+function containerFactsOf(name: string, { next, running, sharedNetworks, containersOf }: ComparedReleases) {
   const containers = containersOf(name);
   const service = next.model.services[name] ?? {};
   const volumes = containers.flatMap(({ mounts }) =>
@@ -243,6 +244,9 @@ function containerFactsOf(name: string, { next, sharedNetworks, containersOf }: 
     !service.container_name &&
     attachedServicesOf(service).length === 0 &&
     writableAnonymousVolumes(containers).length === 0;
+  const isOnSharedNetwork = containers.some(
+    ({ hostNetwork, networks }) => hostNetwork || sharedNetworks.some((network) => network in networks),
+  );
   const declared = composeSchema.parse(next.model).services[name];
   return {
     containers: containers.map(({ id, state }) => ({ id, isRunning: state === 'running' })),
@@ -250,8 +254,11 @@ function containerFactsOf(name: string, { next, sharedNetworks, containersOf }: 
     canCreateEarly: isPlain && containers.length <= 1 && replicaCountOf(service) === 1,
     canRunTwice: declared !== undefined && canRunTwice(declared, next.dir),
     cachesAddresses: containers.some(cachesAddresses),
-    isOnSharedNetwork: containers.some(
-      ({ hostNetwork, networks }) => hostNetwork || sharedNetworks.some((network) => network in networks),
-    ),
+    isOnSharedNetwork,
+    isPrivateStore:
+      containers.every(isStore) &&
+      !isOnSharedNetwork &&
+      isConfinedToApp(next, name) &&
+      isConfinedToApp(running, name),
   };
 }

@@ -1,150 +1,126 @@
-// Decides which volumes the undo of a partial deploy may restore. A service that keeps running can
-// confirm writes after the snapshot, and no undo may lose those.
+// The `snapshot` step of a partial deploy. Its undo restores the data only if nothing but the failed
+// release could have written it. Otherwise previous-release.ts decides.
 
 import { z } from 'zod';
-import { CLUSTER_NETWORK, isTenantNetwork } from '../../../access/people.ts';
-import { countConnectionsTo, readNodeConnections } from '../../../docker/connections.ts';
-import { NODE_PROJECT } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
-import { pollUntil } from '../../../lib/retry.ts';
-import type { UpstreamRequests } from '../../../proxy/caddy/requests.ts';
-import { containerHostNames } from '../drain.ts';
-import { serviceContainers } from '../service-containers.ts';
-import { persistConfirmedWrites, readNeighborAddresses } from './running-programs.ts';
+import { isVolumeAtSnapshot } from '../../../volumes/unchanged.ts';
+import type { ActionOptions } from '../action.ts';
+import { stopInDependencyOrder } from '../stop-containers.ts';
+import { revertVolumes, type VolumeDeps } from '../volume-undo.ts';
+import { buffersInMemory, isStore, persistConfirmedWrites, readTransactionCounters } from './stores.ts';
 
-export const keptServicesSchema = z.object({
+const names = z.array(z.string());
+
+/** The result of `readTransactionCounters`, which the `stop` step passes to the undo of the snapshot. */
+export const countersField = z.object({ counters: z.record(z.string(), z.string()).optional() });
+
+export const keptServicesSchema = countersField.extend({
   /** The services that run during a snapshot. */
-  services: z.array(z.string()),
-  /** The proxies pass no new request to them. */
+  services: names,
+  /** The proxies pass no new request to the app. */
   isHeld: z.boolean(),
-  /** The services among them that clients can reach without the proxies. */
-  direct: z.array(z.string()).optional(),
+  /** The services and containers that the plan names as possible writers. */
+  direct: names.optional(),
 });
+type KeptServices = z.output<typeof keptServicesSchema> & { project: string };
 
 export const keptDataSchema = z.object({
-  /** The volumes that an undo must not restore. */
-  spared: z.array(z.string()),
-  /** The services that an undo must not stop, because they have data that is only in memory. */
-  buffering: z.array(z.string()),
-  /** The services that clients could still reach. */
-  reachable: z.array(z.string()),
+  /** The services whose data in memory the snapshots lack. An undo does not stop them. */
+  buffering: names,
+  /** The volumes of those services. An undo does not restore them. */
+  spared: names,
+  /** The services and containers that may write for others than the new release. */
+  reachable: names,
 });
 export type KeptData = z.output<typeof keptDataSchema>;
 
-export interface KeptDataDeps {
-  engine: Engine;
-  /** Returns Caddy's in-flight requests. @throws CoveyError `unavailable` */
-  caddyRequests(signal: AbortSignal): Promise<UpstreamRequests[]>;
-}
-
-/** A stream through a kept proxy closes just after the stop of the container behind it. */
-const CLOSING_WAIT_MS = 200;
-const POLL_INTERVAL_MS = 25;
-
-/** Prepares the kept services for a snapshot, and returns the limits of its undo. */
-export async function prepareKeptData(
-  deps: KeptDataDeps,
-  { project, services, isHeld, direct = [] }: { project: string } & z.output<typeof keptServicesSchema>,
-  signal: AbortSignal,
-): Promise<KeptData> {
-  const containers = await serviceContainers(deps.engine, { project, only: services }, signal);
-  const kept = containers.filter(({ state }) => state === 'running');
-  const connected = isHeld ? await findConnected(deps, kept, signal) : kept;
-  const reachable = kept.filter((each) => connected.includes(each) || direct.includes(each.service));
-  const buffering: Container[] = [];
-  for (const container of kept)
-    if (!(await persistConfirmedWrites(deps.engine, container, signal))) buffering.push(container);
-  // A reachable service may write through any other one, such as a database.
-  const retained = writableVolumesOf(reachable.length > 0 ? kept : buffering);
-  return { spared: retained, buffering: servicesOf(buffering), reachable: servicesOf(reachable) };
-}
-
-/** Adds the calls of other apps to the limits of an undo, which must not have stopped `kept` yet. */
-export async function withDirectCalls(
-  engine: Engine,
-  limits: KeptData,
-  kept: readonly Container[],
-  signal: AbortSignal,
-): Promise<KeptData> {
-  if (limits.reachable.length > 0) return limits;
-  const called = await findDirectlyCalled(engine, kept, signal);
-  if (called.length === 0) return limits;
-  return { ...limits, spared: writableVolumesOf(kept), reachable: servicesOf(called) };
-}
-
-const servicesOf = (containers: readonly Container[]): string[] => [
+export const servicesOf = (containers: readonly Container[]): string[] => [
   ...new Set(containers.map(({ service }) => service)),
 ];
 
-function writableVolumesOf(containers: readonly Container[]): string[] {
+export function writableVolumesOf(containers: readonly Container[]): string[] {
   const mounts = containers.flatMap((container) => container.mounts);
   return [...new Set(mounts.flatMap(({ name, writable }) => (writable && name) || []))];
 }
 
-/** Returns the containers with a stream through Caddy, or with a connection through a port of the node. */
-async function findConnected(
-  { caddyRequests }: KeptDataDeps,
-  containers: readonly Container[],
+/** Prepares the kept services for a snapshot, and returns the limits of its undo. */
+export async function prepareKeptData(
+  engine: Engine,
+  { project, isHeld, direct = [] }: KeptServices,
   signal: AbortSignal,
-): Promise<Container[]> {
-  let connected = [...containers];
-  async function isFinal(): Promise<boolean> {
-    // Caddy may still serve streams although its admin API does not respond, so all count as connected.
-    const requests = await caddyRequests(signal).catch(() => undefined);
-    if (requests === undefined) return true;
-    const table = await readNodeConnections();
-    connected = connected.filter((container) => {
-      const hosts = containerHostNames(container, CLUSTER_NETWORK).map((host) => host.toLowerCase());
-      const hasStream = requests.some(({ host = '', count }) => count > 0 && hosts.includes(host));
-      return hasStream || countConnectionsTo(table, Object.values(container.networks)) > 0;
-    });
-    return connected.length === 0;
-  }
-  if (connected.length > 0)
-    await pollUntil(isFinal, { intervalMs: POLL_INTERVAL_MS, timeoutMs: CLOSING_WAIT_MS }, signal);
-  return connected;
+): Promise<KeptData> {
+  const all = await engine.containers({ project, signal });
+  const active = all.filter(({ state }) => ['running', 'paused', 'restarting'].includes(state));
+  const writers = active
+    .filter((each) => !isHeld || each.oneOff || !isStore(each))
+    .map(({ oneOff, name, service }) => (oneOff ? name : service));
+  const buffering: Container[] = [];
+  for (const container of active)
+    if (!(await persistConfirmedWrites(engine, container, signal))) buffering.push(container);
+  return {
+    buffering: servicesOf(buffering),
+    spared: writableVolumesOf(buffering),
+    reachable: [...new Set([...direct, ...writers])],
+  };
 }
 
-type DirectCallEngine = Pick<Engine, 'containers' | 'exec'>;
-
-/**
- * Returns those of an app's containers that a container of another project may have called on the
- * proxies' network, where no proxy holds the call. A container's ARP table lists the addresses with which
- * it has exchanged packets. The kernel keeps an entry for at least a minute after the connection has closed.
- */
-async function findDirectlyCalled(
-  engine: DirectCallEngine,
-  containers: readonly Container[],
-  signal: AbortSignal,
-): Promise<Container[]> {
-  const all = await engine.containers({ signal });
-  const called: Container[] = [];
-  for (const container of containers) {
-    const others = all.filter(({ project }) => project !== container.project && project !== NODE_PROJECT);
-    if (await hasCaller(engine, container, others, signal)) called.push(container);
-  }
-  return called;
+/** Reverts the volumes that have changed, and stops the kept stores that use them. Returns remarks. */
+export async function revertAroundKeptStores(
+  deps: VolumeDeps,
+  undo: KeptServices & KeptData & { snapshots: Record<string, string> },
+  { signal, mandate }: ActionOptions,
+): Promise<string[]> {
+  const { engine, store } = deps;
+  const { project, services, snapshots, counters = {}, spared } = undo;
+  const containers = await engine.containers({ project, signal });
+  const kept = containers.filter(({ service, oneOff }) => services.includes(service) && !oneOff);
+  // A restarted peer may have started the replaced services.
+  const others = containers.filter((each) => !kept.includes(each));
+  await stopInDependencyOrder(engine, others, { signal });
+  const current = await readTransactionCounters(engine, kept, signal);
+  const unwritten = kept.filter(({ id }) => id in counters && counters[id] === current[id]);
+  // The log or a tablespace may be in a further volume, which must not be restored alone.
+  const unchanged = writableVolumesOf(unwritten);
+  const findChanged = async () => {
+    const changed: [string, string][] = [];
+    for (const [volume, name] of Object.entries(snapshots))
+      if (!unchanged.includes(volume) && !(await isVolumeAtSnapshot(store, volume, name, { signal })))
+        changed.push([volume, name]);
+    return changed;
+  };
+  const changed = (await findChanged()).map(([volume]) => volume);
+  const restored = changed.filter((volume) => !spared.includes(volume));
+  const left = changed.filter((volume) => spared.includes(volume));
+  // A store that has saved its memory for the snapshot may have newer writes there.
+  const isAffected = (container: Container) =>
+    container.mounts.some(({ name = '' }) => restored.includes(name)) ||
+    (restored.length > 0 && buffersInMemory(container) && !undo.buffering.includes(container.service));
+  const stopped = kept.filter(isAffected);
+  await stopInDependencyOrder(engine, stopped, { signal });
+  const running = writableVolumesOf(kept.filter((each) => !stopped.includes(each)));
+  // A store may have written to further volumes while it stopped.
+  const reverts = (await findChanged()).filter(([volume]) => ![...spared, ...running].includes(volume));
+  if (reverts.length + left.length === 0) return ['found no change of the data in the volumes'];
+  const reverted = reverts.map(([volume]) => volume);
+  return [
+    ...(await revertVolumes(deps, reverts, { signal, app: mandate.app })),
+    ...crashRecoveryRemarks(stopped, reverted),
+    ...sparedRemarks(left, undo.buffering),
+  ];
 }
 
-/**
- * An entry in one table proves nothing, because Docker reuses the addresses of removed containers. A
- * table that cannot be read may have any entry.
- */
-async function hasCaller(
-  engine: DirectCallEngine,
-  container: Container,
-  others: readonly Container[],
-  signal: AbortSignal,
-): Promise<boolean> {
-  for (const [network, address] of Object.entries(container.networks)) {
-    const members = others.filter(({ networks }) => network in networks);
-    if (members.length === 0 || (network !== CLUSTER_NETWORK && !isTenantNetwork(network))) continue;
-    const neighbors = await readNeighborAddresses(engine, container, signal);
-    for (const member of members) {
-      if (neighbors && !neighbors.includes(member.networks[network] ?? '')) continue;
-      const neighborsOfMember = await readNeighborAddresses(engine, member, signal);
-      if (neighborsOfMember === undefined || neighborsOfMember.includes(address)) return true;
-    }
-  }
-  return false;
+/** Names the databases among the kept containers whose volumes are restored. */
+export function crashRecoveryRemarks(kept: readonly Container[], restored: readonly string[]): string[] {
+  const databases = servicesOf(kept.filter(({ databaseVolume = '' }) => restored.includes(databaseVolume)));
+  if (databases.length === 0) return [];
+  return [
+    `restarted ${databases.join(', ')} from a snapshot of the running database. As after a power cut, its UNLOGGED or MEMORY tables are empty`,
+  ];
+}
+
+export function sparedRemarks(volumes: readonly string[], buffering: readonly string[]): string[] {
+  if (volumes.length === 0) return [];
+  return [
+    `did not restore ${volumes.join(', ')}, because the snapshot lacks the data that ${buffering.join(', ')} had in memory`,
+  ];
 }

@@ -8,7 +8,7 @@ import { type ActionOptions, createLineReporter } from '../action.ts';
 import { normalizeContainerNames } from '../container-names.ts';
 import { serviceContainers } from '../service-containers.ts';
 import { startDespiteFailedTasks } from '../start-dependents.ts';
-import { startInOrder } from '../start-in-order.ts';
+import { type ExistingRelease, startInOrder } from '../start-in-order.ts';
 import { createContainers, type StartReleaseDeps } from '../start-release.ts';
 import { stopGracefully, stopInDependencyOrder, UNDO_GRACE_SECONDS } from '../stop-containers.ts';
 import { refreshAddresses } from './running-programs.ts';
@@ -85,7 +85,7 @@ export async function startReplacements(
 /** Brings back the services that `stopReplaced` has stopped, and any kept ones that have stopped since. */
 export async function restoreReplaced(
   deps: ReplacementDeps,
-  release: ReleaseLocation,
+  release: ExistingRelease,
   { services: replaced, restarts, next }: z.output<typeof partialStopSchema>,
   { signal, report }: ActionOptions,
 ): Promise<void> {

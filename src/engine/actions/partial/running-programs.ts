@@ -1,5 +1,4 @@
 // Queries and commands for the programs in running containers. All of them tolerate any image.
-import { imageNameOf } from '../../../app/settings/routes/known-images.ts';
 import { parseListeners } from '../../../docker/connections.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
@@ -8,7 +7,7 @@ import type { ActionOptions } from '../action.ts';
 type ExecEngine = Pick<Engine, 'exec'>;
 
 /** Returns the output of a command, or undefined if it fails or the image does not have it. */
-async function outputOf(
+export async function outputOf(
   engine: ExecEngine,
   { id }: Container,
   argv: readonly string[],
@@ -48,19 +47,6 @@ export async function mayAcceptConnections(
   return false;
 }
 
-/**
- * Returns the IPv4 addresses in the container's ARP table, or undefined if they are unknown. An empty
- * table counts as unknown, because gVisor always shows one.
- */
-export async function readNeighborAddresses(
-  engine: ExecEngine,
-  container: Container,
-  signal: AbortSignal,
-): Promise<string[] | undefined> {
-  const table = await outputOf(engine, container, ['cat', '/proc/net/arp'], signal);
-  return table?.match(/^\d+(\.\d+){3}/gm) ?? undefined;
-}
-
 const NGINX_PROGRAMS = ['nginx', 'nginx-debug', 'openresty'];
 
 /** Whether the container runs nginx, which resolves its upstreams only when it loads its configuration. */
@@ -93,41 +79,4 @@ export async function refreshAddresses(
     // The address is often the same, and the `health` step notices if it is not.
     report(`${output === undefined ? 'cannot reload' : 'reloaded'} nginx in ${container.name}`);
   }
-}
-
-const REDIS_PORT = 6379;
-const REDIS_IMAGES = ['redis', 'redis-stack', 'redis-stack-server', 'valkey', 'keydb', 'dragonfly'];
-const OTHER_MEMORY_STORES = ['memcached', 'eclipse-mosquitto'];
-
-const isRedis = ({ image, exposedPorts }: Container): boolean =>
-  REDIS_IMAGES.includes(imageNameOf(image)) || Boolean(exposedPorts?.includes(REDIS_PORT));
-
-/**
- * Makes Redis write its data to disk, unless it logs each write anyway. It prints `saved` if its files
- * are then complete. The password is the one in the server's command, or that of the usual variable.
- */
-const SAVE_REDIS_SCRIPT = `
-cli=$(command -v redis-cli || command -v valkey-cli || command -v keydb-cli) || exit 1
-if [ "$("$cli" ping)" != PONG ]; then export REDISCLI_AUTH="\${COVEY_PASSWORD:-$REDIS_PASSWORD}"; fi
-case $("$cli" info persistence) in
-  *aof_enabled:1*) echo saved ;;
-  *) [ -n "$("$cli" config get save | sed -n 2p)" ] && [ "$("$cli" save)" = OK ] && echo saved ;;
-esac`;
-
-/**
- * Returns whether a snapshot that is taken now has all the writes that the container has confirmed.
- * That is assumed for every program except the stores that are known to buffer in memory.
- */
-export async function persistConfirmedWrites(
-  engine: Pick<Engine, 'exec' | 'commandOf'>,
-  container: Container,
-  signal: AbortSignal,
-): Promise<boolean> {
-  if (!isRedis(container)) return !OTHER_MEMORY_STORES.includes(imageNameOf(container.image));
-  const command = await engine.commandOf(container.id, { signal });
-  const index = command.indexOf('--requirepass');
-  const password = (index < 0 ? undefined : command[index + 1]) ?? '';
-  const argv = ['sh', '-c', SAVE_REDIS_SCRIPT];
-  const output = await outputOf(engine, container, argv, signal, [`COVEY_PASSWORD=${password}`]);
-  return output?.trim() === 'saved';
 }

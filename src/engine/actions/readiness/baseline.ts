@@ -7,12 +7,14 @@ import { timeoutSignal } from '../../../lib/timeout.ts';
 import type { StepResults } from '../../results.ts';
 import { canonicalContainerName } from '../container-names.ts';
 import { defineNodeStep } from '../kind.ts';
-import { acceptsClients, type ProbeTarget, requestStatus } from './probes.ts';
+import { acceptsClients, acceptsConnections, type ProbeTarget, requestStatus } from './probes.ts';
 
 /** How an app behaved just before it was stopped. It is not ready again until it does as well. */
 export const baselineSchema = z.object({
   /** The upstreams that responded with a status below 500, as `CONTAINER:PORT`. */
   serving: z.array(z.string()),
+  /** The upstreams that accepted no connection, by the same keys. */
+  closed: z.array(z.string()).optional(),
   /** Only for a rehearsal: the status of each upstream for a request with the site's host, by the same keys. */
   statuses: z.record(z.string(), z.number()).optional(),
   /** Service -> whether it accepted clients on its database port. */
@@ -33,6 +35,10 @@ export function baselineFieldOf(results: StepResults): { baseline: Baseline } | 
 }
 
 export const upstreamKeyOf = ({ container, port }: Upstream): string => `${container}:${port}`;
+
+/** Returns the sites for which an undo waits. */
+export const sitesThatListened = (sites: readonly Upstream[], baseline: Baseline | undefined): Upstream[] =>
+  sites.filter((site) => !baseline?.closed?.includes(upstreamKeyOf(site)));
 
 export const isServerError = (status: number): boolean => status >= 500;
 
@@ -112,5 +118,23 @@ export async function measureBaseline(
     Promise.all(databases),
   ]);
   const serving = Object.entries(statuses).flatMap(([key, status]) => (isServerError(status) ? [] : [key]));
-  return { serving, databases: Object.fromEntries(entries.flat()) };
+  const silent = target.sites.filter((site) => !(upstreamKeyOf(site) in statuses));
+  const closed = await findClosedUpstreams(containers, { ...target, sites: silent }, signal);
+  return { serving, databases: Object.fromEntries(entries.flat()), ...(closed.length > 0 && { closed }) };
+}
+
+/** Returns the upstreams of running containers that refuse connections. A timeout may only mean slow. */
+async function findClosedUpstreams(
+  containers: readonly Container[],
+  { sites, network }: UpstreamRequests,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const closed: string[] = [];
+  for (const container of containers.filter(isRunningService)) {
+    const host = container.networks[proxyNetworkOf(container.networks, network)];
+    for (const site of sitesOf(container, sites))
+      if (host && !signal.aborted && !(await acceptsConnections({ host, port: site.port }, signal)))
+        closed.push(upstreamKeyOf(site));
+  }
+  return signal.aborted ? [] : closed;
 }

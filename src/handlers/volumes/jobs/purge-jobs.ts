@@ -84,7 +84,7 @@ export function purgeJobs({
       return 'done';
     } finally {
       if (snapshots.length > 0)
-        logger.info({ snapshots }, 'Removed expired transfer parts and before-copy snapshots');
+        logger.info({ snapshots }, 'Removed expired transfer parts and safety snapshots');
     }
   }
 

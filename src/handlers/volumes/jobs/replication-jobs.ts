@@ -128,7 +128,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
   /** A volume is in sync only when the slave has the complete group, which a failover needs. */
   async function send(group: ReplicationGroup, chosen: SnapshotsToSend, signal: AbortSignal) {
     const { app, volumes, to } = group;
-    const { snapshots, at, earlier } = chosen;
+    const { snapshots, at } = chosen;
     const mandate = { app, fence: null, operation: `${REPLICATION_ID_PREFIX}${randomUUID()}` };
     const transfers = [];
     for (const volume of volumes) {
@@ -139,10 +139,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
       transfers.push({ volume, ...(await handOff(volume, to, options)) });
     }
     for (const [volume, snapshot] of Object.entries(snapshots))
-      await logFailedWrite(
-        logger,
-        replicas.recordInSync(volume, to, { at: earlier?.[volume] ?? at, snapshot }),
-      );
+      await logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot }));
     idle?.recordTransfer(group);
     const bytes = transfers.reduce((sum, each) => sum + each.bytes, 0);
     if (bytes === 0) return;
@@ -153,9 +150,9 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
   /** Returns the time of the state that it has sent, or null if an operation has paused the replication. */
   async function sendIfAllowed(group: ReplicationGroup, signal: AbortSignal): Promise<number | null> {
     const reverts = await gate.pendingReverts(group.app, signal);
-    if (reverts === null || (!group.isSet && group.volumes.some((volume) => Object.hasOwn(reverts, volume))))
+    if (reverts === null || (!group.isSet && group.volumes.some((volume) => reverts.includes(volume))))
       return null;
-    const lasting = { ...group, volumes: group.volumes.filter((volume) => reverts[volume] !== null) };
+    const lasting = { ...group, volumes: group.volumes.filter((volume) => !reverts.includes(volume)) };
     const chosen = await choose(lasting, signal, reverts);
     if (chosen === null) return null;
     await send(lasting, chosen, signal);

@@ -16,8 +16,6 @@ import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 export interface SnapshotsToSend {
   snapshots: Record<string, string>;
   at: number;
-  /** The times of the volumes whose snapshots have an earlier state than `at`. */
-  earlier?: Record<string, number>;
 }
 
 /**
@@ -48,9 +46,6 @@ const FIRST_COPY_INTERVAL_MS = HOUR_MS;
  * the slave has a part, and avoids freezes and snapshots while the slave is down.
  */
 const MAX_PENDING_SET_AGE_MS = HOUR_MS;
-
-/** Returns the date in a snapshot's name, in Unix milliseconds. */
-const snapshotTimeOf = (name: string): number => Math.floor((assertSnapshotName(name).at ?? 0) / 1_000);
 
 export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots {
   const { store, sets, pins, replicas, gate, logger } = deps;
@@ -109,17 +104,17 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     signal: AbortSignal,
   ): Promise<SnapshotsToSend | null> {
     const snapshots: Record<string, string> = {};
-    const earlier: Record<string, number> = {};
+    let at = 0;
     for (const volume of volumes) {
       const { pending } = replicas.of(volume, to);
       if (pending === null || Math.abs(Date.now() - pending.at) > MAX_PENDING_SET_AGE_MS) return null;
       if (!(await store.exists(volume))) return null;
       if (!(await isSnapshotOfCurrentVolume(store, volume, pending.snapshot, { signal }))) return null;
       snapshots[volume] = pending.snapshot;
-      earlier[volume] = pending.at;
+      at = pending.at;
     }
     const dates = new Set(Object.values(snapshots).map((name) => assertSnapshotName(name).at));
-    return dates.size === 1 ? { snapshots, at: Math.max(...Object.values(earlier)), earlier } : null;
+    return dates.size === 1 ? { snapshots, at } : null;
   }
 
   async function chooseSet(
@@ -129,29 +124,20 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
   ): Promise<SnapshotsToSend | null> {
     const { app, volumes, to } = group;
     const at = Date.now();
-    const restored = Object.entries(reverts).flatMap(([volume, name]) =>
-      name !== null && volumes.includes(volume) ? [[volume, name] as const] : [],
-    );
-    const current = restored.length === 0 ? await sets.findCurrent(app, volumes, { signal }) : null;
+    const current = await sets.findCurrent(app, volumes, { signal });
     const pending = current ? null : await findPendingSet(group, signal);
     if (pending) return pending;
-    const options = { signal, isForReplication: true, from: Object.fromEntries(restored) };
+    const options = { signal, isForReplication: true };
     const snapshots = current ?? (await sets.create(app, volumes, options));
     if (!(await areLasting(app, current ? {} : snapshots, reverts, signal))) return null;
-    const earlier = Object.fromEntries(
-      restored.map(([volume, name]) => [volume, Math.min(at, snapshotTimeOf(name))]),
-    );
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       if (replicas.of(volume, to).snapshot !== snapshot)
-        await logFailedWrite(
-          logger,
-          replicas.recordPending(volume, to, { snapshot, at: earlier[volume] ?? at }),
-        );
+        await logFailedWrite(logger, replicas.recordPending(volume, to, { snapshot, at }));
     }
-    return { snapshots, at, earlier };
+    return { snapshots, at };
   }
 
-  return async (group, signal, reverts = {}) => {
+  return async (group, signal, reverts = []) => {
     const [volume] = group.volumes;
     if (volume === undefined) return { snapshots: {}, at: Date.now() };
     if (group.isSet) return chooseSet(group, signal, reverts);

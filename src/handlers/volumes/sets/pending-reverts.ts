@@ -6,11 +6,8 @@ import { type JournalEntry, startedStepsOf, unfinishedSteps } from '../../../eng
 import type { Action, ActionKind } from '../../../engine/plan.ts';
 import { snapshotResult } from '../../../engine/results.ts';
 
-/**
- * The volumes that an undo would revert, each with the snapshot that it would restore, or null if it
- * would remove the volume.
- */
-export type PendingReverts = Readonly<Record<string, string | null>>;
+/** The volumes that an undo would remove. If it would restore any, nothing is replicated. */
+export type PendingReverts = readonly string[];
 
 /**
  * The steps that replace no existing volume, and whose undo restores none. The containers that they
@@ -71,14 +68,13 @@ export function pendingRevertsOf(
 ): PendingReverts | null {
   // A promotion would make older data the newest set.
   if (entry.committed)
-    return unfinishedSteps(entry).some(({ action }) => action.kind === 'promote') ? null : {};
+    return unfinishedSteps(entry).some(({ action }) => action.kind === 'promote') ? null : [];
   if (isDataLeaving(entry, node)) return null;
   const reverts = startedStepsOf(entry)
     .filter(({ step }) => step.node === node)
     .map(({ step, result }) => revertsOfStep(step.action, result, volumes));
   if (reverts.includes(null)) return null;
-  const all = reverts.flatMap((each) => Object.entries(each ?? {}));
-  return Object.fromEntries(all.filter(([volume]) => volumes.includes(volume)));
+  return volumes.filter((volume) => reverts.flat().includes(volume));
 }
 
 /** Whether another node is becoming the master, so that no replica may supersede the data that it adopts. */
@@ -93,18 +89,14 @@ function isDataLeaving(entry: JournalEntry, node: string): boolean {
 
 function revertsOfStep(action: Action, result: unknown, volumes: readonly string[]): PendingReverts | null {
   const isOwn = (volume: string) => volumes.includes(volume);
-  if (action.kind === 'snapshot') return action.volumes.some(isOwn) ? revertsOfSnapshot(result) : {};
+  if (action.kind === 'snapshot') return action.volumes.some(isOwn) ? revertsOfSnapshot(result) : [];
   if (action.kind === 'restore')
-    return Object.keys({ ...action.snapshots, ...action.of?.volumes }).some(isOwn) ? null : {};
+    return Object.keys({ ...action.snapshots, ...action.of?.volumes }).some(isOwn) ? null : [];
   if (!DATA_KEEPING_STEPS.has(action.kind)) return null;
-  const added = 'newVolumes' in action ? action.newVolumes : [];
-  return Object.fromEntries(added.map((volume) => [volume, null]));
+  return 'newVolumes' in action ? action.newVolumes : [];
 }
 
-/** After a snapshot, an undo retains new writes only if clients can still reach a kept service. */
+/** After a snapshot, an undo retains new writes only if they may be those of a kept service. */
 function revertsOfSnapshot(result: unknown): PendingReverts | null {
-  const { data } = partialSnapshotResult.safeParse(result);
-  if (data === undefined || data.keptData.reachable.length === 0) return null;
-  const { snapshots, keptData } = data;
-  return Object.fromEntries(Object.entries(snapshots).filter(([name]) => !keptData.spared.includes(name)));
+  return partialSnapshotResult.safeParse(result).data?.keptData.reachable.length ? [] : null;
 }

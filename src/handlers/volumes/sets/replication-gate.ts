@@ -10,7 +10,7 @@ import { type PendingReverts, pendingRevertsOf } from './pending-reverts.ts';
 
 export interface ReplicationGate {
   /**
-   * Returns the volumes that must not be replicated as they are, because an undo would revert them.
+   * Returns the volumes that must not be replicated, because an undo would remove them.
    * Returns null if this node must replicate nothing: it is not the master, or an operation may discard
    * or replace all of the data. While Consul is unavailable, its last response applies if the app
    * `needsNoConsul`.
@@ -41,7 +41,7 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
 
   async function pendingReverts(app: string, signal: AbortSignal): Promise<PendingReverts | null> {
     // Without a leader, each read would wait for its timeout.
-    if (deps.consulHasLeader() === false && needsNoConsul(app)) return {};
+    if (deps.consulHasLeader() === false && needsNoConsul(app)) return [];
     const passCount = fences.passCount(app);
     try {
       const reverts = await loadPendingReverts(deps, app, signal);
@@ -49,7 +49,7 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
       else settledAt.delete(app);
       return reverts;
     } catch (thrown) {
-      if (asCoveyError(thrown).code === 'unavailable' && needsNoConsul(app)) return {};
+      if (asCoveyError(thrown).code === 'unavailable' && needsNoConsul(app)) return [];
       throw thrown;
     }
   }
@@ -62,8 +62,7 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
   };
 }
 
-const revertsNothing = (reverts: PendingReverts | null): boolean =>
-  reverts !== null && Object.keys(reverts).length === 0;
+const revertsNothing = (reverts: PendingReverts | null): boolean => reverts?.length === 0;
 
 async function loadPendingReverts(
   { node, kv }: { node: string; kv: Pick<Kv, 'get'> },
@@ -75,5 +74,5 @@ async function loadPendingReverts(
   const stored = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal });
   const record = stored && parseRecord(app, stored.value);
   if (record?.master !== node) return null;
-  return journal ? pendingRevertsOf(journal.entry, node, record.volumes) : {};
+  return journal ? pendingRevertsOf(journal.entry, node, record.volumes) : [];
 }

@@ -18,8 +18,6 @@ import { setRecordIn } from './members.ts';
 
 interface SetOptions extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'signal' | 'report'> {
   isForReplication?: boolean | undefined;
-  /** Volume -> a snapshot to use in place of the live volume. */
-  from?: Readonly<Record<string, string>>;
 }
 
 /** Creates the snapshot sets of the apps on this node. See volumes/sets.ts. */
@@ -137,19 +135,11 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     }
   }
 
-  const create: SnapshotSets['create'] = async (
-    app,
-    volumes,
-    { signal, isForReplication, report, from = {} },
-  ) => {
+  const create: SnapshotSets['create'] = async (app, volumes, { signal, isForReplication, report }) => {
     // A one-off container that started from now on would not be frozen.
     using _held = await holdExecStarts([projectOf(app)]);
-    const found = await findWriters(
-      app,
-      volumes.filter((volume) => !(volume in from)),
-      signal,
-    );
-    const options = { signal, isForReplication, from };
+    const found = await findWriters(app, volumes, signal);
+    const options = { signal, isForReplication };
     const { snapshots, problem } =
       found.writers.length > 0
         ? await createFrozen(app, volumes, found.writers, options)

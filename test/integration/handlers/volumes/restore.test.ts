@@ -100,7 +100,7 @@ describe('a restore', () => {
     const failure = await restore().catch((thrown: Error) => thrown);
     const undone = (await store.snapshots(DB)).find(({ mark }) => mark === 'undone')?.name ?? '';
     expect(await readSnapshot(undone)).toBe('good+started');
-    const undoMessage = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey snapshot restore ${APP} --snapshot ${undone}\`.`;
+    const undoMessage = `The operation was undone. n1 restored the earlier data, and saved volume ${DB} before the undo. To get that data back, run \`covey snapshot restore ${APP} --snapshot ${undone}\`.`;
     expect(failure).toMatchObject({
       message: expect.stringMatching(
         /^web exited with 3\. The step .* failed on n1\. The operation was undone/,

@@ -6,7 +6,7 @@ import { actionOf, full, input } from './cases.ts';
 const ct = { db: 'foo-db-1', web: 'foo-web-1', worker: 'foo-worker-1' };
 const SITE = 'a.example.com {\n\treverse_proxy foo-web-1:80\n}\n';
 const DEFAULTS = {
-  db: { role: 'server', volumes: full(['data']), canRunTwice: false },
+  db: { role: 'server', volumes: full(['data']), canRunTwice: false, isPrivateStore: true },
   web: { role: 'server', volumes: [], canRunTwice: true },
   worker: { role: 'background', volumes: [], canRunTwice: true },
 };
@@ -69,9 +69,31 @@ describe('a partial deploy', () => {
       services: ['web'],
       restarts: ['web', 'db', 'worker'],
     });
-    expect(actionOf(changed, 'snapshot@n1').kept).toEqual({ services: ['db', 'worker'], isHeld: true });
+    expect(actionOf(changed, 'snapshot@n1').kept).toMatchObject({ services: ['db', 'worker'], isHeld: true });
+  });
+
+  it('restores the data after a failure if only a private database keeps running', () => {
+    const changed = plan({ web: REPLACED, worker: REPLACED });
+    expect(actionOf(changed, 'snapshot@n1').kept).toEqual({ services: ['db'], isHeld: true });
+    expect(changed.restoresData).toBe(true);
     expect(reasonsOf(changed)).not.toContain('data-not-restored');
   });
+
+  it('leaves the data alone after a failure if any other service keeps running', () => {
+    const changed = plan({ web: REPLACED });
+    expect(changed.restoresData).toBe(false);
+    expect(changed.warnings.map(({ message }) => message)).toContain(
+      'If this deploy fails, covey leaves the data as it is, because worker may write to it meanwhile.',
+    );
+  });
+
+  it.each([{ web: REPLACED }, { worker: REPLACED }])(
+    'tells the undo which step has the snapshots',
+    (facts) => {
+      const changed = plan(facts);
+      expect(actionOf(changed, 'stop@n1').partial.snapshotStep).toBe(changed.sources.data.from);
+    },
+  );
 
   it('holds no requests for a background service, and warns that a failure leaves the data alone', () => {
     const changed = plan({ worker: REPLACED });
@@ -101,11 +123,13 @@ describe('a partial deploy', () => {
   });
 
   it.each([
-    ['another project shares its network', { isOnSharedNetwork: true }, []],
+    ['it is no private database', { isPrivateStore: false }, []],
+    ['an older master does not say what it is', { isPrivateStore: undefined }, []],
+    ['every node opens its port', {}, [{ service: 'db', reach: 'every-node' }]],
     ['it has a loopback port', {}, [{ service: 'db', reach: 'loopback' }]],
     ['the master opens its port', {}, [{ service: 'db', reach: 'master' }]],
   ])('protects the volumes of a kept service from the undo if %s', (_, db, ports) => {
-    const changed = plan({ web: REPLACED, db }, { ports });
+    const changed = plan({ web: REPLACED, worker: REPLACED, db }, { ports });
     expect(actionOf(changed, 'snapshot@n1').kept.direct).toEqual(['db']);
     expect(reasonsOf(changed)).toContain('data-not-restored');
   });

@@ -130,18 +130,13 @@ describe('the replication of snapshot sets', () => {
       readdir(slave.store.snapshotPath((await newestSet(slave.store))[1] ?? ''));
     const snapshots = await sets.create(name, SET_VOLUMES, { signal: AbortSignal.timeout(30_000) });
     const snapshottedAt = Date.now();
-    const results = { s: { snapshots, keptData: { spared: ['db'], buffering: [], reachable: ['db'] } } };
+    const results = { s: { snapshots, keptData: { spared: [], buffering: [], reachable: ['db'] } } };
     await putJournal('snapshot', false, results);
     await write('confirmed');
     await writeFile(`${store.volumePath('files')}/half-migrated`, '');
     expect(await round()).toBe('done');
     expect(await row(slave.store)).toBe('confirmed');
-    expect(await filesOnSlave()).toEqual([]);
-    expect(replicas.of('files', 'node2').equalAt).toBeLessThanOrEqual(snapshottedAt);
     expect(replicas.of('db', 'node2').equalAt).toBeGreaterThan(snapshottedAt);
-
-    await putJournal('snapshot', true, results);
-    await round();
     expect(await filesOnSlave()).toEqual(['half-migrated']);
   });
 

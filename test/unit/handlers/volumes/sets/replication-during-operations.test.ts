@@ -150,7 +150,7 @@ it('replication continues on the old master while only the new one has to undo a
   expect(await gateWith(move, { begun }).isOpen('shop', signal)).toBe(true);
 });
 
-describe('while clients can reach a kept service', () => {
+describe('after the snapshot of a partial deploy', () => {
   function gateAfterSnapshot(keptData) {
     const deploy = partialPlan('web');
     const results = { 'snapshot@n1': { snapshots: SNAPSHOTS, keptData: { buffering: [], ...keptData } } };
@@ -158,13 +158,13 @@ describe('while clients can reach a kept service', () => {
   }
 
   it('replication continues if the undo restores no volume', async () => {
-    const gate = gateAfterSnapshot({ spared: [DATA, FILES], reachable: ['db'] });
+    const gate = gateAfterSnapshot({ spared: [], reachable: ['db'] });
     expect(await gate.isOpen('shop', signal)).toBe(true);
   });
 
-  it('a volume that the undo restores is replicated from its snapshot', async () => {
-    const gate = gateAfterSnapshot({ spared: [DATA], reachable: ['db'] });
-    expect(await gate.pendingReverts('shop', signal)).toEqual({ [FILES]: SNAPSHOTS[FILES] });
+  it('replication pauses if only the new release can write', async () => {
+    const gate = gateAfterSnapshot({ spared: [DATA], reachable: [] });
+    expect(await gate.pendingReverts('shop', signal)).toBeNull();
     expect(await gate.isOpen('shop', signal)).toBe(false);
     expect(gate.isSettled('shop')).toBe(false);
   });
@@ -176,5 +176,5 @@ it('a volume that the undo removes is left out of the replication', async () => 
     step.id === 'prepare@n1' ? { ...step, action: { ...step.action, newVolumes: [FILES, 'other'] } } : step,
   );
   const gate = gateWith({ ...deploy, steps }, { begun: idsUpTo(deploy, 'health@n1') });
-  expect(await gate.pendingReverts('shop', signal)).toEqual({ [FILES]: null });
+  expect(await gate.pendingReverts('shop', signal)).toEqual([FILES]);
 });

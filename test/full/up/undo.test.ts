@@ -1,0 +1,222 @@
+// What the undo of a deploy does with the data of a real PostgreSQL. The tests run in order, on one app.
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually, must, requestVia, rootCertificate } from '../../e2e/support.ts';
+import { createLaptop, fetchPage, type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
+import { loadImage } from '../../real-apps/images.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
+
+const APP = 'undo';
+const HOST = 'undo.apps.lab';
+const FAILED = 2;
+let laptop: Laptop;
+
+/** The site needs the table `notes`. A release with `BROKEN` runs that command, and exits. */
+const WEB = `use IO::Socket::INET;
+if ($ENV{BROKEN}) { system $ENV{BROKEN}; exit 3 }
+exit 4 if -e '/node/poisoned';
+$SIG{PIPE} = 'IGNORE';
+$server = IO::Socket::INET->new(LocalPort => 8080, Listen => 128, ReuseAddr => 1) or die $!;
+while ($client = $server->accept) {
+  sysread $client, $request, 4096;
+  $body = \`psql -Atc 'select text from notes'\`;
+  print $client 'HTTP/1.0 ', $? ? 500 : 200, " Done\\r\\n\\r\\n$body";
+  close $client;
+}`;
+
+const SCHEMA = `create table notes as select 'first' as text;
+create table migrations (version text);
+create table mail (id text);
+create unlogged table sessions as select 'open' as state`;
+
+/** It prints a message once it is stored, as another worker would delete it at its source. */
+const WORKER = `while sleep 0.5; do psql -qAtc 'insert into mail values (gen_random_uuid()) returning id' 2> /dev/null; done`;
+
+interface Release {
+  broken?: string;
+  version?: number;
+  migration?: string;
+  hasWorker?: boolean;
+  volume?: string;
+}
+
+function composeFile({
+  broken = '',
+  version = 1,
+  migration = '',
+  hasWorker,
+  volume = 'data',
+}: Release): string {
+  const image = 'postgres:17-covey-lab';
+  const environment = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 'pass' };
+  // The tmpfs hides the image's volume.
+  const client = {
+    image,
+    init: true,
+    stop_signal: 'SIGTERM',
+    environment,
+    tmpfs: ['/var/lib/postgresql/data'],
+  };
+  const services = {
+    db: {
+      image,
+      environment: { POSTGRES_PASSWORD: 'pass' },
+      volumes: [`${volume}:/var/lib/postgresql/data`],
+      healthcheck: { test: 'pg_isready -h 127.0.0.1' },
+    },
+    migrate: {
+      ...client,
+      entrypoint: ['psql', '-c', SCHEMA, '-c', `insert into migrations values ('${version}'); ${migration}`],
+      depends_on: { db: { condition: 'service_healthy' } },
+    },
+    web: {
+      ...client,
+      entrypoint: ['perl', '/web.pl'],
+      environment: { ...environment, BROKEN: broken },
+      volumes: ['./web.pl:/web.pl:ro', '/etc/undo-test:/node:ro'],
+      healthcheck: { test: 'test ! -e /node/sick', interval: '1s', retries: 2 },
+      depends_on: { migrate: { condition: 'service_completed_successfully' } },
+    },
+    ...(hasWorker && { worker: { ...client, entrypoint: ['sh', '-c', WORKER] } }),
+  };
+  return JSON.stringify({ services, volumes: { [volume]: {} } });
+}
+
+async function deploy(release: Release, ...flags: string[]): Promise<string> {
+  await laptop.write(APP, { 'compose.yaml': composeFile(release), 'web.pl': WEB });
+  const { exitCode, all } = await laptop.attempt(APP, ['up', '--yes', ...flags]);
+  expect(exitCode, all).toBe(release.broken ? FAILED : 0);
+  return all;
+}
+
+/** Deploys a broken release, and checks that no request fails. */
+async function fail(release: Release): Promise<string> {
+  const ca = await rootCertificate('node3');
+  const request = async () =>
+    expect((await requestVia('node3', { host: HOST, path: '/', ca, within: 40_000 })).status).toBe(200);
+  let output = '';
+  const run = async () => {
+    output = await deploy({ broken: 'true', ...release });
+  };
+  expect(await failuresDuring(run, request), output).toEqual([]);
+  return output;
+}
+
+const linesOf = (text: string) => text.split('\n').filter(Boolean);
+const rowsOf = async (table: string) =>
+  linesOf(
+    await laptop.covey(APP, 'exec', APP, 'db', '--', 'psql', '-U', 'postgres', '-Atc', `table ${table}`),
+  );
+const inspect = (service: string, field: string) =>
+  must('node1', 'docker', 'inspect', '--format', `{{.State.${field}}}`, `${APP}-${service}-1`);
+const restoreAsSuggested = (output: string) =>
+  laptop.paste(`${suggestionIn(output, 'snapshot restore')} --yes`);
+
+async function lostMail(): Promise<string[]> {
+  const confirmed = linesOf(await must('node1', 'docker', 'logs', `${APP}-worker-1`));
+  expect(confirmed).not.toEqual([]);
+  const stored = await rowsOf('mail');
+  return confirmed.filter((id) => !stored.includes(id));
+}
+
+beforeAll(async () => {
+  await loadImage('postgres');
+  await removeApp(APP);
+  await must('node1', 'mkdir', '-p', '/etc/undo-test');
+  laptop = await createLaptop();
+  await deploy({}, '--domain', `${HOST}=web:8080`, '--master', 'node1', '--no-replica');
+  expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
+});
+afterAll(async () => {
+  await removeApp(APP);
+  await must('node1', 'rm', '-r', '/etc/undo-test');
+  await laptop.remove();
+});
+
+describe('if only the database keeps running', () => {
+  it('leaves it running if the failed release has written nothing', async () => {
+    const started = await inspect('db', 'StartedAt');
+    const output = await fail({ broken: 'psql -c checkpoint' });
+    expect([await rowsOf('sessions'), await inspect('db', 'StartedAt')]).toEqual([['open'], started]);
+    expect(output).toContain('If this fails, covey restores the previous release and its data.');
+    expect(output).toContain('found no change of the data');
+  });
+
+  it('reverts a migration, and says what that has cost', async () => {
+    const output = await fail({ version: 2 });
+    expect(await rowsOf('migrations')).not.toContain('2');
+    expect(output).toContain('had run the task migrate (completed)');
+    expect(output).toContain('UNLOGGED');
+    await restoreAsSuggested(output);
+    expect(await rowsOf('migrations')).toContain('2');
+  });
+
+  it('does not wait for a health check that failed before the deploy', async ({ onTestFinished }) => {
+    await must('node1', 'touch', '/etc/undo-test/sick');
+    onTestFinished(() => must('node1', 'rm', '/etc/undo-test/sick'));
+    await eventually(
+      () => inspect('web', 'Health.Status'),
+      (status) => status.trim() === 'unhealthy',
+    );
+    expect(await fail({})).toContain('The operation was undone.');
+  });
+});
+
+describe('if a worker keeps running', () => {
+  const hasWorker = true;
+  beforeAll(() => deploy({ hasWorker }).then(() => undefined));
+
+  it('loses none of its writes, and does not run the old migration', async () => {
+    const before = await rowsOf('migrations');
+    const output = await fail({ hasWorker, version: 3 });
+    expect(await lostMail()).toEqual([]);
+    expect(await rowsOf('migrations')).toEqual([...before, '3']);
+    expect(output).toContain('leaves the data as it is, because worker may write to it');
+    const history = await laptop.covey(APP, 'app', 'history', APP);
+    expect(history).toContain('had run the task migrate (completed)');
+    expect(history).toContain(suggestionIn(output, 'snapshot restore'));
+  });
+
+  it('keeps the data if the old release does not work on the snapshot either', async () => {
+    await must('node1', 'touch', '/etc/undo-test/poisoned');
+    const output = await deploy({ hasWorker, broken: 'true', version: 4 });
+    await must('node1', 'rm', '/etc/undo-test/poisoned');
+    await deploy({ hasWorker });
+    expect(output).toContain('could not make the previous release work');
+    expect([await lostMail(), await rowsOf('migrations')]).toEqual([[], expect.arrayContaining(['4'])]);
+  });
+
+  it('restores the snapshot if the old release does not work on the migrated data', async () => {
+    const output = await deploy({ hasWorker, broken: 'true', version: 5, migration: 'drop table notes' });
+    expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
+    expect(await rowsOf('migrations')).not.toContain('5');
+    expect(output).toContain('because the previous release did not work on the newer data');
+    expect(suggestionIn(output, 'snapshot restore')).toContain('@+undone');
+  });
+});
+
+describe('with start-first', () => {
+  beforeAll(() => deploy({}, '--start-first', 'web').then(() => undefined));
+
+  it('says that the migration stays, and names the command that reverts it', async () => {
+    const before = await rowsOf('migrations');
+    const output = await fail({ version: 6 });
+    expect(await rowsOf('migrations')).toEqual([...before, '6']);
+    expect(output).toContain('did not restore the data');
+    await restoreAsSuggested(output);
+    expect(await rowsOf('migrations')).not.toContain('6');
+  });
+
+  it('restores the snapshot if the migration has broken the old release', async () => {
+    await deploy({ broken: 'true', version: 7, migration: 'drop table notes' });
+    expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
+  });
+});
+
+it('a rollback brings back a volume that a deploy has renamed', async () => {
+  await deploy({ version: 8 });
+  await deploy({ version: 9, volume: 'typo' });
+  expect(await rowsOf('migrations')).toEqual(['9']);
+  await laptop.covey(APP, 'rollback', APP, '--yes');
+  expect(await rowsOf('migrations')).toEqual(expect.arrayContaining(['1', '8']));
+});
