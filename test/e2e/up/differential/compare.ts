@@ -11,7 +11,7 @@ export interface ObservedDifference {
   covey: string | undefined;
 }
 
-function compareObservations(compose: Observation, covey: Observation): ObservedDifference[] {
+export function compareObservations(compose: Observation, covey: Observation): ObservedDifference[] {
   const keysOf = (...all: (object | undefined)[]) => [
     ...new Set(all.flatMap((each) => Object.keys(each ?? {}))),
   ];

@@ -9,10 +9,10 @@ const PROJECTS_PER_ROUND = 2;
 /** A project gets further services only for features that fit in none of these. */
 const SERVICES_PER_PROJECT = 5;
 
-const FIRST_PORT = 8_100;
+export const FIRST_PORT = 8_100;
 const FIRST_NODE_PORT = 18_100;
 
-interface GeneratedService {
+export interface GeneratedService {
   name: string;
   port: number;
   fragments: (Fragment & { feature: string })[];
@@ -48,9 +48,9 @@ const serviceDefaults = (port: number) => ({
   dns: ['127.0.0.1'],
 });
 
-const anchorNameOf = (project: string): string => `covey-${project.replace('-', '')}-main`;
+export const anchorNameOf = (project: string): string => `covey-${project.replace('-', '')}-main`;
 
-const anchorOf = (project: string): Fragment => ({
+export const anchorOf = (project: string): Fragment => ({
   service: {
     container_name: anchorNameOf(project),
     ipc: 'shareable',
@@ -64,7 +64,7 @@ const anchorOf = (project: string): Fragment => ({
 /** Several features can add entries to these keys of one service. */
 const MERGED_KEYS = ['volumes', 'environment', 'labels', 'secrets', 'configs', 'networks', 'depends_on'];
 
-function areCompatible(one: Fragment, other: Fragment): boolean {
+export function areCompatible(one: Fragment, other: Fragment): boolean {
   const excludes = ({ service, conflicts = [] }: Fragment, { service: keys }: Fragment) =>
     [...conflicts, ...Object.keys(service).filter((key) => !MERGED_KEYS.includes(key))].some(
       (key) => key in keys,
@@ -127,7 +127,7 @@ export function generateProjects(seed: number): GeneratedProject[] {
   });
 }
 
-function assemble(name: string, services: GeneratedService[]): GeneratedProject {
+export function assemble(name: string, services: GeneratedService[]): GeneratedProject {
   const fragments = services.flatMap((service) => service.fragments);
   const definitions = services.map((service) => [
     service.name,

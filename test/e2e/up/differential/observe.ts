@@ -38,8 +38,9 @@ const inspectedSchema = z.object({
 });
 type Inspected = z.output<typeof inspectedSchema>;
 
-const keyOf = ({ Config: { Labels: labels } }: Inspected): string =>
-  `${labels['com.docker.compose.service']}/${labels['com.docker.compose.container-number']}`;
+/** The number is that in the name. A replacement keeps a higher one in its label. */
+const keyOf = ({ Name, Config: { Labels: labels } }: Inspected): string =>
+  `${labels['com.docker.compose.service']}/${/-(\d+)$/.exec(Name)?.[1] ?? 1}`;
 
 /** Returns one fact for each value in a tree. A list is one value, and an empty value is omitted. */
 function flatten(key: string, value: unknown): [string, string][] {

@@ -43,9 +43,13 @@ export async function writeProject(directory: string, { files }: GeneratedProjec
 const outsideOf = ({ services }: GeneratedProject) =>
   services.flatMap(({ fragments }) => fragments.flatMap(({ outside }) => outside ?? []));
 
-/** Provides a project's external resources, in their initial state, while `work` runs. */
-async function withOutside<T>(node: string, project: GeneratedProject, work: () => Promise<T>): Promise<T> {
-  const resources = outsideOf(project);
+/** Provides the projects' external resources, in their initial state, while `work` runs. */
+export async function withOutside<T>(
+  node: string,
+  projects: GeneratedProject[],
+  work: () => Promise<T>,
+): Promise<T> {
+  const resources = [...new Map(projects.flatMap(outsideOf).map((each) => [each.name, each])).values()];
   try {
     for (const { kind, name } of resources) {
       if (kind === 'image') await must(node, 'docker', 'tag', BASE_IMAGE, name);
@@ -112,7 +116,7 @@ docker cp --quiet covey-peer:/usr/libexec/docker/cli-plugins/docker-compose "$1/
       directory,
       ...args,
     );
-  return withOutside(node, project, async () => {
+  return withOutside(node, [project], async () => {
     try {
       await compose('up', '--detach');
       return await observeWithClients(node, project, false);
@@ -157,7 +161,7 @@ export async function runWithCovey(
     return stdout;
   };
   const checked = reportSchema.parse(JSON.parse(await covey('check')));
-  return withOutside(node, project, async () => {
+  return withOutside(node, [project], async () => {
     try {
       const output = await covey('up', '--master', node, '--no-slave');
       const messages = output.split('\n').map((line) => JSON.parse(line));
