@@ -49,7 +49,18 @@ export interface FailoverFeature extends Feature {
  * runs failover tests, and rebuilds lost replicas.
  */
 export function failoverFeature(
-  { config, peers, proxies, watched, guards: { lease }, engine, docker, store, gossip }: Core,
+  {
+    config,
+    consul: { locks },
+    peers,
+    proxies,
+    watched,
+    guards: { lease },
+    engine,
+    docker,
+    store,
+    gossip,
+  }: Core,
   { vault }: SecretsFeature,
   reconciler: { startWithLease: RestartApp },
   { runCopy }: ContainersFeature,
@@ -127,7 +138,7 @@ export function failoverFeature(
         ScheduleFailoverTest: scheduleFailoverTestHandler(engine),
       },
       Peer: {
-        TestReplica: testReplicaHandler({ ...engine, docker, store, vault, runCopy, setVolumesOf }),
+        TestReplica: testReplicaHandler({ ...engine, locks, docker, store, vault, runCopy, setVolumesOf }),
         ConfirmLease: async ({ master }) => ({ epoch: lease.signs.confirm(master) }),
         WithdrawConfirmation: async ({ master, termMs }) => ({
           remainingMs: Math.ceil(lease.signs.withdraw(master, Math.max(termMs, DEFAULT_LEASE_TERM_MS))),

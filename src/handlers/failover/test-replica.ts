@@ -1,8 +1,12 @@
+import { lockKey } from '../../app/keys.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
+import type { Locks } from '../../consul/lock.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
+import { pollFor } from '../../lib/retry.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import {
   assertMemoryForCopy,
@@ -17,14 +21,21 @@ import { type FailoverTestState, updateFailoverTest } from './test-state.ts';
 
 interface TestReplicaDeps extends ReplicaSourceDeps, Pick<ClusterContext, 'kv' | 'memory' | 'logger'> {
   runCopy: RunCopy;
+  locks: Pick<Locks, 'holder'>;
 }
+
+/** How often a test starts at most, if other apps keep interrupting it. */
+const MAX_ATTEMPTS = 5;
+
+/** An operation that takes longer has long since started its app, so the test then continues. */
+const OPERATION_WAIT = { intervalMs: 500, timeoutMs: 10 * MINUTE_MS };
 
 /**
  * Handles the Peer call `TestReplica`, which runs a failover test on the app's slave. The slave
  * records the result itself, so a broken connection to it is never mistaken for a failed test.
  */
 export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['TestReplica'] {
-  const { node, kv, logger } = deps;
+  const { node, kv, locks, logger } = deps;
   const testedApps = new Set<string>();
 
   async function recordResult(
@@ -42,14 +53,18 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
     await updateFailoverTest(kv, current, (state) => ({ ...state, last }), signal);
   }
 
-  async function runAndRecord(existing: ExistingRecord, options: CopyOptions): Promise<CopyResult> {
+  async function runAndRecord(
+    existing: ExistingRecord,
+    options: CopyOptions,
+    onYield: (app: string) => void,
+  ): Promise<CopyResult> {
     const { signal } = options;
     let result: CopyResult;
     try {
       const source = replicaSource(deps, existing);
       assertMemoryForCopy(deps, source);
       const tenant = await loadAppOwner(deps, existing, undefined, signal);
-      result = await deps.runCopy({ ...source, tenant }, options);
+      result = await deps.runCopy({ ...source, tenant, onYield }, options);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       // A test that was cancelled or has yielded shows nothing about the replica.
@@ -66,21 +81,46 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
     return result;
   }
 
+  async function loadReplicatedApp(app: string, signal: AbortSignal): Promise<ExistingRecord> {
+    const existing = findApp(await loadRecords(kv, signal), app);
+    if (existing.record.slave === node) return existing;
+    throw new CoveyError('refused', `${node} is no longer the slave of ${existing.name}.`, {
+      hint: `Run \`covey failover test ${existing.name}\` again.`,
+    });
+  }
+
+  /** Repeats a test that has yielded to other apps, once their operations have finished. */
+  async function runUntilFinished(app: string, options: CopyOptions): Promise<CopyResult> {
+    const { signal, report } = options;
+    for (let attempt = 1; ; attempt++) {
+      const existing = await loadReplicatedApp(app, signal);
+      const starting = new Set<string>();
+      try {
+        return await runAndRecord(existing, options, (other) => starting.add(other));
+      } catch (thrown) {
+        const hasYielded = asCoveyError(thrown).code === 'locked' && starting.size > 0;
+        if (!hasYielded || starting.has(app) || attempt === MAX_ATTEMPTS) throw thrown;
+      }
+      // A tenant must not learn the names of other apps.
+      report('load', `another app is starting on ${node}, so the test is repeated afterwards`);
+      for (const other of starting) {
+        const isUnlocked = async () =>
+          (await locks.holder(lockKey(other), signal)) === undefined || undefined;
+        await pollFor(isUnlocked, OPERATION_WAIT, signal);
+      }
+    }
+  }
+
   return ({ app }, { signal }) =>
     streamCopyEvents(async (report) => {
-      const existing = findApp(await loadRecords(kv, signal), app);
-      const { name, record } = existing;
-      if (record.slave !== node)
-        throw new CoveyError('refused', `${node} is no longer the slave of ${name}.`, {
-          hint: `Run \`covey failover test ${name}\` again.`,
-        });
+      const { name } = await loadReplicatedApp(app, signal);
       if (testedApps.has(name))
         throw new CoveyError('locked', `A failover test of ${name} is already running on ${node}.`, {
           hint: `Run \`covey failover show ${name}\` afterwards to see its result.`,
         });
       testedApps.add(name);
       try {
-        return await runAndRecord(existing, { signal, report });
+        return await runUntilFinished(name, { signal, report });
       } finally {
         testedApps.delete(name);
       }

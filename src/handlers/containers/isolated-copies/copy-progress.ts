@@ -47,7 +47,7 @@ export async function withCopyProgress(
   const stepOf = (phase: CopyPhase) => ({ id: `${phase}@${node}`, node, title: titles[phase] });
   emit({ plan: { app, operation, steps: COPY_PHASES.map(stepOf), services: [...services] } });
   let current: { phase: CopyPhase; startedAt: number; detail: string } | undefined;
-  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail = current?.detail ?? '') => {
+  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED' | 'UNDONE', detail = current?.detail ?? '') => {
     if (current === undefined) return;
     const elapsedMs = Date.now() - current.startedAt;
     emit({ step: { ...stepOf(current.phase), state, percent: -1, detail, elapsedMs } });
@@ -55,7 +55,8 @@ export async function withCopyProgress(
   try {
     const result = await run((phase, detail) => {
       if (current?.phase !== phase) {
-        emitStep('DONE');
+        // A copy that loads again was interrupted and removed.
+        emitStep(phase === 'load' ? 'UNDONE' : 'DONE');
         current = { phase, startedAt: Date.now(), detail };
       }
       current.detail = detail;

@@ -253,6 +253,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     yieldTo(app, { kind }) {
       for (const [controller, source] of active) {
         if (!source.yieldsTo?.includes(kind)) continue;
+        source.onYield?.(app);
         // A tenant must not learn the names of other apps.
         const starting = app === source.app ? app : 'another app';
         const message = `The ${source.term} of ${source.app} was cancelled, because ${starting} is starting on ${node}.`;

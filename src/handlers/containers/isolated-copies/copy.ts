@@ -66,6 +66,8 @@ export interface CopySource {
   hints: { release: string; variables: string; secret(name: string): string; response: string };
   /** The copy is cancelled as soon as an operation runs one of these steps on this node. */
   yieldsTo?: readonly ActionKind[];
+  /** Called with the app whose step has cancelled the copy. */
+  onYield?(app: string): void;
   /** Set for a new release. It must respond like the running app, and stay up for a while. */
   expected?: { baseline: Baseline; awaitedServices: readonly string[] };
   /**

@@ -27,6 +27,7 @@ const LOGS = VOLUME.replace(/data$/, 'logs');
 let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
 let node: Awaited<ReturnType<typeof verifyingNode>>;
 let release: string;
+const lockHolder = vi.fn<(key: string) => Promise<'unknown' | undefined>>();
 
 const changeRecord = (fields: object) =>
   cluster.kv.write(`app/${APP}`, JSON.stringify({ ...cluster.record(), ...fields }));
@@ -60,6 +61,7 @@ beforeEach(async () => {
     store,
     docker: { imageId: async () => undefined },
     runCopy: node.run,
+    locks: { holder: lockHolder.mockReset() },
     setVolumesOf: () => cluster.record()?.volumes ?? [],
   });
   deps.peer = fakePeers({
@@ -156,7 +158,28 @@ it.each([
   await expectNothingLeft();
 });
 
-it('yields to an app that starts on the slave, and records nothing', async () => {
+it('waits for the operation of another app that starts on the slave, and repeats the test', async () => {
+  const onStart = vi.fn().mockImplementationOnce(() => node.yieldTo('bank', { kind: 'start' }));
+  node.docker.meanwhile = onStart;
+  lockHolder.mockResolvedValue('unknown');
+  const test = runTest();
+  await Promise.race([test, vi.waitUntil(() => lockHolder.mock.calls.length > 1, 20_000)]);
+  expect(lockHolder.mock.lastCall?.[0]).toBe('lock/app/bank');
+  expect(onStart).toHaveBeenCalledTimes(1);
+  await expectNothingLeft();
+  lockHolder.mockResolvedValue(undefined);
+  expect(JSON.stringify(await test)).not.toContain('bank');
+  expect(onStart).toHaveBeenCalledTimes(2);
+  expect(state()?.last?.found).toContain('responds with');
+});
+
+it('is cancelled if the tested app itself starts on the slave', async () => {
+  node.docker.meanwhile = vi.fn().mockImplementationOnce(() => node.yieldTo(APP, { kind: 'adopt' }));
+  await expect(runTest()).rejects.toThrow(`because ${APP} is starting on n2`);
+  expect(state()).toBeUndefined();
+});
+
+it('gives up if other apps keep starting on the slave, and records nothing', async () => {
   node.docker.meanwhile = () => node.yieldTo('bank', { kind: 'adopt' });
   await expect(runTest()).rejects.toMatchObject({
     code: 'locked',
