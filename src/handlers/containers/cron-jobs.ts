@@ -167,7 +167,8 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
       logger.warn({ app }, `A scheduled job failed: ${failure.error}`);
       finished.error = failure.error;
       finished.failingSince = failingSince;
-      if (!failure.tried && !failure.disrupted) finished.retryAt = updateRetryTime(failingSince, now);
+      if (!failure.tried && !failure.disrupted && !failure.isLasting)
+        finished.retryAt = updateRetryTime(failingSince, now);
     }
     await storeRun(app, name, finished, startedAt);
     return 'done';

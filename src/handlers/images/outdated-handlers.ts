@@ -22,7 +22,13 @@ type ImageQuery = Omit<NodeOutdatedRequest__Output, 'withTags'>;
  * Returns the images that an app runs on this node, its master, and the newest ones in their
  * registries.
  */
-export type CheckLocalImages = (request: ImageQuery, signal: AbortSignal) => Promise<AppImage[]>;
+export type CheckLocalImages = (
+  request: ImageQuery & {
+    /** Omits the images with `pull_policy: never`. */
+    onlyPulled?: boolean;
+  },
+  signal: AbortSignal,
+) => Promise<AppImage[]>;
 
 /** Time for a node's response, on top of the time that it may spend querying registries. */
 const RESPONSE_MARGIN_MS = 5_000;

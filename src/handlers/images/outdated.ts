@@ -50,6 +50,7 @@ export function createOutdatedCheck(deps: {
    */
   async function listUsedImages(
     app: string,
+    onlyPulled: boolean,
     signal: AbortSignal,
   ): Promise<{ used: UsedImage[]; tenant?: string }> {
     const record = recordOf(view(), app);
@@ -59,7 +60,7 @@ export function createOutdatedCheck(deps: {
     const current = releases.find((each) => each.record.deploy_id === record.deploy_id);
     const origins: ImageOrigins = current?.images.origins ?? {};
     const used: UsedImage[] = [];
-    for (const [service, { name, isBuilt, pinned: sealed }] of Object.entries(
+    for (const [service, { name, isBuilt, pinned: sealed, pullPolicy }] of Object.entries(
       model ? declaredImagesOf(model, projectOf(app)) : {},
     )) {
       const id = retainedImageId(sealed ?? '');
@@ -80,7 +81,7 @@ export function createOutdatedCheck(deps: {
             architectures,
           })),
         );
-      } else {
+      } else if (!onlyPulled || pullPolicy !== 'never') {
         const localDigests = repositoryDigestsOf(name, local?.digests);
         used.push({
           service,
@@ -94,8 +95,8 @@ export function createOutdatedCheck(deps: {
     return { used, ...(record.owner && { tenant: record.owner }) };
   }
 
-  return async ({ app, now, withinMs }, signal) => {
-    const { used, tenant } = await listUsedImages(app, signal);
+  return async ({ app, now, withinMs, onlyPulled = false }, signal) => {
+    const { used, tenant } = await listUsedImages(app, onlyPulled, signal);
     const finished = new AbortController();
     const timeout = sleep(withinMs, AbortSignal.any([signal, finished.signal])).then(() => undefined);
     const compare = async ({ digests, architectures, ...fields }: UsedImage): Promise<AppImage> => {

@@ -8,8 +8,9 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import { isInMaintenance } from '../../engine/operations/maintenance.ts';
+import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
-import { asCoveyError, CoveyError, type ErrorCode } from '../../lib/errors.ts';
+import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -25,17 +26,22 @@ const REGISTRY_TIMEOUT_MS = 5 * 60_000;
 const REGISTRY_FAILURE =
   /toomanyrequests|too many requests|unauthorized|access denied|no basic auth|forbidden|bad gateway|service unavailable|gateway time-?out|internal server error|dial tcp|i\/o timeout|handshake timeout|deadline exceeded|connection reset|unexpected EOF/i;
 
+/** Docker Hub denies access to a repository that does not exist. */
+const UNKNOWN_IMAGE = /manifest unknown|name unknown|not found|denied/i;
+
 /** The errors of a deploy that has not got as far as trying the images. */
 const OBSTACLE_ERRORS: readonly ErrorCode[] = ['locked', 'denied', 'conflict', 'cancelled'];
 
 /** The length limit for the cause of a failure, which notifications show with a container's last output. */
 const MAX_ERROR_CHARS = 800;
 
-/** A failure with neither `tried` nor `disrupted` is retried before the next scheduled time. */
+/** A failure without `tried`, `disrupted` or `isLasting` is retried before the next scheduled time. */
 interface UpdateFailure extends FailedImages {
   error: string;
   /** The app was interrupted. */
   disrupted?: boolean;
+  /** An image is in no registry. Retries would only update the others outside the schedule. */
+  isLasting?: boolean;
 }
 
 /**
@@ -101,23 +107,32 @@ async function loadUpdatableApp({ kv, engine }: ScheduledUpdateDeps, app: string
   return { record, schedule, deployedBy: record.deployed_by };
 }
 
-/** Returns the images to deploy as NAME@DIGEST. Errors: `unavailable` if a registry has not responded. */
+/** Returns the failure for the images that their registries have not reported, if there are any. */
+function describeUncheckedImages(images: readonly AppImage[]): UpdateFailure | undefined {
+  const unchecked = images.filter(({ image, newest }) => image !== '' && newest === '');
+  if (unchecked.length === 0) return undefined;
+  const reasons = new Set(unchecked.map(({ image, error }) => `${image}: ${error}`));
+  const cause = joinSentences(['Cannot check for newer images.', ...reasons]);
+  const error = `update: ${singleLine(cause, { maxLength: MAX_ERROR_CHARS })}`;
+  const isLasting = unchecked.every((each) => each.running === '' || UNKNOWN_IMAGE.test(each.error ?? ''));
+  if (!isLasting) return { error };
+  const advice =
+    "The app's other images are still updated. If a service's image is in no registry, give it `pull_policy: never`.";
+  return { error: `${error} ${advice}`, isLasting };
+}
+
+/** Returns the images to deploy as NAME@DIGEST, and the failure for those that could not be checked. */
 async function findNewerImages(
   { outdated }: ScheduledUpdateDeps,
   { app, now, hasMinAge }: { app: string; now: boolean; hasMinAge: boolean },
   signal: AbortSignal,
-): Promise<string[]> {
-  const images = await outdated({ app, now, withinMs: REGISTRY_TIMEOUT_MS }, signal);
-  const unchecked = images.filter(({ image, newest }) => image !== '' && newest === '');
-  // An update pulls all images, so it would fail at the same registry.
-  if (unchecked.length > 0) {
-    const reasons = new Set(unchecked.map(({ image, error }) => `${image}: ${error}`));
-    throw new CoveyError('unavailable', joinSentences(['Cannot check for newer images.', ...reasons]));
-  }
-  return images.flatMap((each) => {
+): Promise<{ images: string[]; skipped: UpdateFailure | undefined }> {
+  const checked = await outdated({ app, now, withinMs: REGISTRY_TIMEOUT_MS, onlyPulled: true }, signal);
+  const images = checked.flatMap((each) => {
     const digest = hasMinAge ? each.eligible : each.newest;
     return each.outdated && digest ? [`${each.image}@${digest}`] : [];
   });
+  return { images, skipped: describeUncheckedImages(checked) };
 }
 
 /** Returns whether an error would recur with the same images, so that they are not tried again. */
@@ -154,8 +169,6 @@ export function createScheduledUpdate(deps: ScheduledUpdateDeps): RunScheduledUp
     if (!found) return undefined;
     const { record, schedule, deployedBy } = found;
     const hasMinAge = schedule.minAgeMs > 0;
-    // A pull by digest gets exactly the checked images, and leaves no untested one under the node's tag.
-    const isByDigest = hasMinAge || schedule.rehearses;
     const attempt: UpdateAttempt = {};
 
     /** Returns the ID of the rehearsal, if the call was one and has passed. */
@@ -172,32 +185,37 @@ export function createScheduledUpdate(deps: ScheduledUpdateDeps): RunScheduledUp
       return rehearsalId;
     }
 
-    // Images that have only failed a rehearsal get their chance once rehearsals are turned off.
-    const hasFailed = (images: readonly string[]) =>
-      images.join(' ') === failed.tried && (schedule.rehearses || !failed.triedInRehearsal);
-    try {
-      let images = await findNewerImages(deps, { app, now: false, hasMinAge }, signal);
-      if (images.length === 0 || (await wereRolledBack(kv, app, images, signal))) return undefined;
-      // The publisher may have replaced an image since the cached check.
-      if (isByDigest && !onlyChecks && !hasFailed(images))
-        images = await findNewerImages(deps, { app, now: true, hasMinAge }, signal);
-      if (hasFailed(images)) {
-        const error =
-          failed.triedError ?? 'update: The newest images failed to start earlier. Waiting for newer ones.';
-        return { ...failed, error, triedError: error };
-      }
-      if (images.length === 0 || onlyChecks) return undefined;
-      attempt.images = images.join(' ');
-      logger.info({ app, images: attempt.images }, 'Deploying newer images of the app');
-      const imageDigests = isByDigest ? images : [];
-      if (!schedule.rehearses) return void (await callDeploy({ imageDigests }));
+    async function rehearseAndDeploy({ imageDigests }: Pick<DeployRequest, 'imageDigests'>): Promise<void> {
       attempt.isRehearsing = true;
       const rehearsalId = await callDeploy({ imageDigests, rehearsal: { images: {} }, planOnly: true });
       attempt.isRehearsing = false;
       // Nothing is rehearsed if the app is up to date by now. A user may also have stopped it meanwhile.
       if (rehearsalId && (await loadUpdatableApp(deps, app, signal)))
         await callDeploy({ rehearsalId, wait: true });
-      return undefined;
+    }
+
+    // Images that have only failed a rehearsal get their chance once rehearsals are turned off.
+    const hasFailed = (images: readonly string[]) =>
+      images.join(' ') === failed.tried && (schedule.rehearses || !failed.triedInRehearsal);
+    try {
+      let { images, skipped } = await findNewerImages(deps, { app, now: false, hasMinAge }, signal);
+      if (images.length === 0 || (await wereRolledBack(kv, app, images, signal))) return skipped;
+      // A pull by digest gets exactly the checked images, and leaves no untested one under the node's tag.
+      const isByDigest = hasMinAge || schedule.rehearses || skipped !== undefined;
+      // The publisher may have replaced an image since the cached check.
+      if (isByDigest && !onlyChecks && !hasFailed(images))
+        ({ images, skipped } = await findNewerImages(deps, { app, now: true, hasMinAge }, signal));
+      if (hasFailed(images)) {
+        const error =
+          failed.triedError ?? 'update: The newest images failed to start earlier. Waiting for newer ones.';
+        return { ...failed, error, triedError: error };
+      }
+      if (images.length === 0 || onlyChecks) return skipped;
+      attempt.images = images.join(' ');
+      logger.info({ app, images: attempt.images }, 'Deploying newer images of the app');
+      const imageDigests = isByDigest ? images : [];
+      await (schedule.rehearses ? rehearseAndDeploy : callDeploy)({ imageDigests });
+      return skipped;
     } catch (thrown) {
       signal.throwIfAborted();
       return describeFailure(asCoveyError(thrown), attempt);

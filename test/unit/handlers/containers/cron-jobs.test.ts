@@ -243,6 +243,7 @@ it('retries a failed update with a growing delay, and stores the failure until o
 it.each([
   ['its images did not start', { tried: 'a@1' }],
   ['it interrupted the app', { disrupted: true }],
+  ['an image is in no registry', { isLasting: true }],
 ])('does not retry an update before its next scheduled time if %s', async (_, failure) => {
   const { on, stored } = cluster(succeeds, async () => ({ error: 'update: unhealthy', ...failure }));
   const view = weeklyUpdate();

@@ -25,6 +25,7 @@ async function checkOutdated(options: {
   isSameImage?: IsSameImage;
   master?: string;
   withinMs?: number;
+  onlyPulled?: boolean;
 }) {
   const { services, origins, digests = [], newest, master = 'n1', withinMs = 60_000 } = options;
   const root = await mkdtemp(join(tmpdir(), 'covey-outdated-'));
@@ -50,7 +51,10 @@ async function checkOutdated(options: {
     },
     engine: { image: async (id) => ({ id, layers: [], architecture: 'amd64', digests }) },
   });
-  return outdated({ app: 'shop', now: false, withinMs }, new AbortController().signal);
+  return outdated(
+    { app: 'shop', now: false, withinMs, onlyPulled: options.onlyPulled ?? false },
+    new AbortController().signal,
+  );
 }
 
 const registryWith =
@@ -129,4 +133,10 @@ it.each([true, false])('a new index is outdated unless its platform is unchanged
   });
   expect(images).toMatchObject([{ running: digest('a'), newest: digest('b'), outdated: !isSame, error: '' }]);
   expect(compared).toMatchObject([{ digests: [digest('a'), digest('b')], architectures: ['amd64'] }]);
+});
+
+it('omits an image with `pull_policy: never` from the check of a scheduled update', async () => {
+  const services = { loaded: { image: 'loaded:1', pull_policy: 'never' }, db: { image: 'postgres:17' } };
+  const images = await checkOutdated({ services, newest: registryWith({}), onlyPulled: true });
+  expect(images).toMatchObject([{ service: 'db' }]);
 });

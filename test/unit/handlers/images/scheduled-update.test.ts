@@ -30,6 +30,7 @@ async function update(
     nobodys?: boolean;
     step?: string;
     role?: 'viewer';
+    isRechecked?: boolean;
   } = {},
 ) {
   const { images = [newer], tried, containers = [web], ends, off, last, nobodys } = options;
@@ -55,10 +56,10 @@ async function update(
     kv,
     logger: createLogger({ level: 'silent' }),
     engine: { containers: async () => containers },
-    outdated: async ({ now }) => (now ? [] : images),
+    outdated: async ({ now }) => (now && !options.isRechecked ? [] : images),
     authenticateDelegator: ({ name }) => ({ name, user: name, role: options.role ?? 'operator' }),
-    async *deploy({ repo, branch, sameCommit, newestImages, master }, { caller }) {
-      deploys.push({ repo, branch, sameCommit, newestImages, master, by: caller.name });
+    async *deploy({ repo, branch, sameCommit, newestImages, master, imageDigests }, { caller }) {
+      deploys.push({ repo, branch, sameCommit, newestImages, master, imageDigests, by: caller.name });
       yield options.step ? { step: { id: options.step } } : {};
       if (ends) throw ends;
     },
@@ -70,7 +71,7 @@ it('redeploys the running commit as the user who deployed it', async () => {
   const { outcome, asked: deploys } = await update();
   expect(outcome).toBeUndefined();
   const { repo_url: repo, branch } = fields;
-  const expected = { sameCommit: true, newestImages: true, master: '' };
+  const expected = { sameCommit: true, newestImages: true, master: '', imageDigests: [] };
   expect(deploys).toEqual([{ repo, branch, ...expected, by: 'alice (update)' }]);
 });
 
@@ -120,6 +121,22 @@ it.each(['429 Too Many Requests', '401 Unauthorized', 'the registry has not resp
     });
   },
 );
+
+it.each([
+  ['has no digest from a registry', { running: '', error: 'connection refused' }],
+  ['is unknown to its registry', { running: 'sha256:a', error: 'manifest unknown' }],
+])('updates the other images, and reports one that %s without an early retry', async (_, row) => {
+  const images = [newer, { ...rejected, image: 'loaded:1', ...row }];
+  const { outcome, asked: deploys } = await update({ images, isRechecked: true });
+  expect(deploys).toMatchObject([{ imageDigests: ['node:24@sha256:b'] }]);
+  expect(outcome).toEqual({ error: expect.stringMatching(/loaded:1.*pull_policy: never/), isLasting: true });
+});
+
+it('updates the other images while one registry fails, and retries early', async () => {
+  const { outcome, asked: deploys } = await update({ images: [newer, rejected], isRechecked: true });
+  expect(deploys).toMatchObject([{ imageDigests: ['node:24@sha256:b'] }]);
+  expect(outcome).toEqual({ error: expect.stringContaining('postgres:17: 429') });
+});
 
 it('reports a rejected check even if the other newer images were rolled back', async () => {
   const { outcome } = await update({ images: [newer, rejected], last: 'rollback' });
