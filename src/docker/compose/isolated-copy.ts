@@ -12,7 +12,7 @@ import {
   relayLinks,
 } from '../offline/model.ts';
 import { COPY_SUBNET } from '../offline/subnets.ts';
-import { isConfinedSecurityOption } from '../preview/service-rules.ts';
+import { isolatedServiceRule } from '../preview/service-rules.ts';
 import { IMAGE_LABEL, LOWEST_PRIORITY } from './pinned.ts';
 import { requiredSecretFiles } from './release-secrets.ts';
 import type { SecretFile } from './secret-files.ts';
@@ -23,34 +23,12 @@ import type { SecretFile } from './secret-files.ts';
  */
 export const COPY_PROJECT = 'covey-proof';
 
-/**
- * The service keys that the copy inherits unchanged. `isolateService` rewrites a few more. The
- * other compose keys reach outside the copy: ports, devices, further privileges, the host's
- * namespaces.
- */
-const INHERITED_KEYS = [
-  ...['command', 'depends_on', 'entrypoint', 'environment', 'healthcheck', 'hostname', 'image', 'init'],
-  ...['links', 'mem_limit', 'mem_reservation', 'memswap_limit', 'cpus', 'pids_limit', 'platform'],
-  ...['profiles', 'pull_policy', 'read_only', 'runtime', 'secrets', 'configs', 'shm_size'],
-  ...['stdin_open', 'stop_grace_period', 'stop_signal', 'sysctls', 'tmpfs', 'tty', 'ulimits', 'user'],
-  ...['cap_drop', 'group_add', 'working_dir'],
-];
-
-/** Capabilities that affect only the container. Docker grants most of them by default. */
-const CONFINED_CAPABILITIES = [
-  ...['AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'IPC_LOCK', 'KILL', 'NET_BIND_SERVICE'],
-  ...['SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT'],
-];
-
-/** Host paths that exist on every machine and never contain app data. */
-const COMMON_HOST_PATHS =
-  /^\/(etc\/(localtime|timezone|ssl\/certs|ca-certificates)|usr\/share\/zoneinfo)(\/|$)/;
+/** A temporary copy is never built or stopped, and its labels could make other programs act on it. */
+const UNUSED_KEYS = /^(build|develop|extends|label_file|labels|networks|pre_stop|scale|deploy|x-.*)$/;
 
 const text = z.string().nullish();
 const texts = z.array(z.string()).nullish();
 const serviceNetwork = z.looseObject({ aliases: texts }).nullable();
-
-const mount = z.looseObject({ type: z.string(), source: text, target: text });
 
 const service = z.looseObject({
   container_name: text,
@@ -60,12 +38,7 @@ const service = z.looseObject({
   scale: z.number().nullish(),
   image: text,
   labels: z.record(z.string(), z.string()).nullish(),
-  cap_add: texts,
-  security_opt: texts,
-  post_start: z.array(z.looseObject({})).nullish(),
-  volumes_from: texts,
   env_file: z.array(z.looseObject({ path: z.string() })).nullish(),
-  volumes: z.array(mount).nullish(),
   deploy: z
     .looseObject({
       replicas: z.number().nullish(),
@@ -155,13 +128,16 @@ export function createIsolatedCopy(
         return [key, { file: to ?? paths.emptyFile }];
       }),
     );
-  const entries = Object.entries(services).map(([name, each]) => {
-    const mounts = (each.volumes ?? []).map((one) => isolateMount(one, mapPath, missing));
-    const declared = stoppedServices.includes(name) ? { ...each, scale: 0 } : each;
-    return [
-      name,
-      { ...isolateService(name, declared, paths, mapPath, relayLinks(offline)), volumes: mounts },
-    ];
+  const onMissing = (path: string) => missing.add(path);
+  const rule = isolatedServiceRule({ dir: paths.release.original, written: [], mapPath, onMissing });
+  const entries = Object.entries(services).map(([name, declared]) => {
+    const isolated = service.parse(rule(declared, { use: 'copy', path: name, warnings: [], refusals: [] }));
+    if (stoppedServices.includes(name)) isolated.scale = 0;
+    // The app may connect to these container names. They become aliases, because the live app's
+    // containers may have the names on this node.
+    const names = [`${paths.project}-${name}-1`, `${paths.project}_${name}_1`];
+    if (declared.container_name) names.push(declared.container_name);
+    return [name, toTemporaryService(isolated, { names, mapPath, links: relayLinks(offline) })];
   });
   const copyVolumes = Object.entries(volumes ?? {}).map(([key, declared]) => {
     const device = paths.volumes.get(declared?.name ?? key);
@@ -204,64 +180,34 @@ function createPathMapper({ project, release, secrets, leaving: escaping }: Copy
   };
 }
 
-function isolateService(
-  name: string,
-  declared: z.output<typeof service>,
-  { project }: CopyPaths,
-  mapPath: MapPath,
-  links: readonly string[],
+/** Moves an isolated service into the copy's project, where it has one container of the lowest priority. */
+function toTemporaryService(
+  isolated: z.output<typeof service>,
+  { names, mapPath, links }: { names: readonly string[]; mapPath: MapPath; links: readonly string[] },
 ): object {
-  const { deploy, networks, network_mode: mode, labels, image, container_name: containerName } = declared;
-  const inherited = Object.entries(declared).filter(([key]) => INHERITED_KEYS.includes(key));
-  // The app may connect to these container names. They become aliases, because the live app's
-  // containers may have the names on this node.
-  const names = [`${project}-${name}-1`, `${project}_${name}_1`, ...(containerName ? [containerName] : [])];
+  const { deploy, networks, network_mode: mode, labels, image } = isolated;
   const aliases = Object.values(networks ?? {}).flatMap((each) => each?.aliases ?? []);
-  const hasNoOwnNetwork = mode === 'none' || mode?.startsWith('service:');
-  const policy = declared.restart ?? deploy?.restart_policy?.condition ?? 'no';
+  const policy = isolated.restart ?? deploy?.restart_policy?.condition ?? 'no';
   const limits = deploy?.resources?.limits;
-  const { devices: _, ...amounts } = limits ?? {};
   const id = image && retainedImageId(image);
   return {
-    ...Object.fromEntries(inherited),
+    ...Object.fromEntries(Object.entries(isolated).filter(([key]) => !UNUSED_KEYS.test(key))),
     ...(id && { image: retainedImageName(COPY_PROJECT, id) }),
     ...(labels?.[IMAGE_LABEL] && { labels: { [IMAGE_LABEL]: labels[IMAGE_LABEL] } }),
-    ...(hasNoOwnNetwork
-      ? { network_mode: mode }
-      : { networks: { default: { aliases: [...new Set([...names, ...aliases])] } } }),
-    ...(!hasNoOwnNetwork && { ...NO_EXTERNAL_DNS, ...(links.length > 0 && { external_links: links }) }),
+    ...(!mode && {
+      networks: { default: { aliases: [...new Set([...names, ...aliases])] } },
+      ...NO_EXTERNAL_DNS,
+      ...(links.length > 0 && { external_links: links }),
+    }),
     // Some services wait for others by failing and restarting. With `on-failure`, the copy still
     // stays down after the node reboots.
     restart: ['no', 'none'].includes(policy) ? 'no' : 'on-failure',
-    ...((declared.scale ?? deploy?.replicas) === 0 && { scale: 0 }),
-    ...(limits && { deploy: { resources: { limits: amounts } } }),
-    ...(declared.cap_add && {
-      cap_add: declared.cap_add.filter((each) => CONFINED_CAPABILITIES.includes(each)),
-    }),
-    ...(declared.security_opt && { security_opt: declared.security_opt.filter(isConfinedSecurityOption) }),
-    // A hook may migrate the data.
-    ...(declared.post_start && {
-      post_start: declared.post_start.map(({ privileged: __, ...hook }) => hook),
-    }),
-    ...(declared.volumes_from && {
-      volumes_from: declared.volumes_from.filter((each) => !each.startsWith('container:')),
-    }),
-    ...(declared.env_file && {
-      env_file: declared.env_file.map(({ path, ...rest }) => ({ ...rest, path: mapPath(path) ?? path })),
+    ...((isolated.scale ?? deploy?.replicas) === 0 && { scale: 0 }),
+    ...(limits && { deploy: { resources: { limits } } }),
+    ...(isolated.env_file && {
+      env_file: isolated.env_file.map(({ path, ...rest }) => ({ ...rest, path: mapPath(path) ?? path })),
     }),
     ...LOWEST_PRIORITY,
     logging: { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '1' } },
   };
-}
-
-/** Returns the copy's mount. An empty volume replaces a host path, so the node's files are safe. */
-function isolateMount(declared: z.output<typeof mount>, mapPath: MapPath, missing: Set<string>): object {
-  const { type, source, target } = declared;
-  if (type === 'volume' || type === 'tmpfs') return declared;
-  const to = type === 'bind' && source ? mapPath(source) : undefined;
-  if (to !== undefined) return { ...declared, source: to };
-  if (type === 'bind' && source && COMMON_HOST_PATHS.test(posix.normalize(source)))
-    return { type, source, target, read_only: true };
-  missing.add(source ?? type);
-  return { type: 'volume', target };
 }

@@ -18,7 +18,7 @@ import {
   omitWithWarning,
   rejectKey,
 } from '../preview/rules.ts';
-import { previewServiceRule, readablePath } from '../preview/service-rules.ts';
+import { isolatedServiceRule, sourceFileRule } from '../preview/service-rules.ts';
 
 /** Host name of the app -> the host name that replaces it in the preview. */
 type PreviewHosts = Readonly<Record<string, string>>;
@@ -29,13 +29,22 @@ const MARKER_FILE = '.git/covey-trial.json';
 /** This empty file exists if the preview has no outbound network. */
 const OFFLINE_MARKER_FILE = '.git/covey-offline';
 
+/** This empty file exists if the preview is a kept rehearsal. */
+const REHEARSAL_MARKER_FILE = '.git/covey-rehearsal';
+
 interface PreviewMarker {
   hosts: PreviewHosts;
-  offline?: boolean;
+  offline?: boolean | undefined;
+  isRehearsal?: boolean | undefined;
 }
 
 /** Marks a release directory, so that its compose model is loaded as a preview from now on. */
-export async function markAsPreview(dir: string, hosts: PreviewHosts, offline = false): Promise<void> {
+export async function markAsPreview(
+  dir: string,
+  hosts: PreviewHosts,
+  { offline, isRehearsal }: Omit<PreviewMarker, 'hosts'> = {},
+): Promise<void> {
+  if (isRehearsal) await writeIfChanged(posix.join(dir, REHEARSAL_MARKER_FILE), '', { sync: true });
   if (offline) await writeIfChanged(posix.join(dir, OFFLINE_MARKER_FILE), '', { sync: true });
   await writeIfChanged(posix.join(dir, MARKER_FILE), `${JSON.stringify(hosts)}\n`, { sync: true });
 }
@@ -45,7 +54,11 @@ export async function readPreviewMarker(dir: string): Promise<PreviewMarker | un
   const text = await readIfExists(posix.join(dir, MARKER_FILE));
   if (text === undefined) return undefined;
   const hosts = z.record(z.string(), z.string()).parse(JSON.parse(text));
-  return { hosts, offline: await pathExists(posix.join(dir, OFFLINE_MARKER_FILE)) };
+  return {
+    hosts,
+    offline: await pathExists(posix.join(dir, OFFLINE_MARKER_FILE)),
+    isRehearsal: await pathExists(posix.join(dir, REHEARSAL_MARKER_FILE)),
+  };
 }
 
 /**
@@ -55,7 +68,7 @@ export async function readPreviewMarker(dir: string): Promise<PreviewMarker | un
  */
 export function toPreviewModel(
   appModel: unknown,
-  { hosts, offline, project, dir }: PreviewMarker & { project: string; dir: string },
+  { hosts, offline, isRehearsal, project, dir }: PreviewMarker & { project: string; dir: string },
 ): unknown {
   const declared = previewModelSchema.parse(appModel);
   const { model, names } = withoutLiveNames(declared);
@@ -66,12 +79,12 @@ export function toPreviewModel(
     ...forKeys('name external environment labels', allowKey),
     ...forKeys('driver driver_opts template_driver', rejectKey('may fetch live data')),
     content: rename,
-    file: readablePath(paths),
+    file: sourceFileRule(paths),
   });
   const rule = allowList({
     ...forKeys('name version', allowKey),
     ...forKeys('configs secrets', forEachValue(file)),
-    services: forEachValue(previewServiceRule(paths, rename)),
+    services: forEachValue(isolatedServiceRule(paths, rename)),
     networks: forEachValue(networkRule),
     volumes: forEachValue(volumeRule),
     [ROUTES_KEY]: forEachValue(
@@ -80,7 +93,9 @@ export function toPreviewModel(
     [SUMMARY_KEY]: () => previewSummary(summaryOf(declared), replaceHosts),
   });
   const report = { warnings: [], refusals: [] };
-  const isolated = previewModelSchema.parse(rule(model, { ...report, path: '' }));
+  const use = isRehearsal ? 'copy' : 'preview';
+  const isolated = previewModelSchema.parse(rule(model, { ...report, use, path: '' }));
+  for (const { environment } of Object.values(isolated.services)) delete environment?.HAPROXY;
   const liveNames = Object.values(declared.services).flatMap(({ container_name: name }) => name ?? []);
   for (const kind of ['networks', 'volumes'] as const) {
     const resources = isolated[kind] ?? {};

@@ -2,6 +2,12 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
 interface RuleContext {
+  /**
+   * A `preview` runs a branch, which can be changed, so a key that cannot be isolated is rejected. A
+   * `copy` tests a release as it is, and runs without that key. Rehearsals, including kept ones,
+   * failover tests and backup verifications are copies.
+   */
+  use: 'preview' | 'copy';
   /** The changes made to isolate a preview. One sentence each. */
   warnings: Problem[];
   /** The reasons to reject the preview. One sentence each. */
@@ -34,20 +40,31 @@ export const omitWithWarning =
     if (!isUnset(value)) warnings.push(createWarning('preview-key-omitted', { subject: path, message }));
   };
 
-export const rejectKey =
-  (reason: string): KeyRule =>
-  (value, { path, refusals }) => {
-    if (!isUnset(value)) refusals.push(`\`${path}\` ${reason}`);
-  };
+export const byUse =
+  (rules: Record<RuleContext['use'], KeyRule>): KeyRule =>
+  (value, context) =>
+    rules[context.use](value, context);
 
-/** Allows a string, or a list of strings, if each one passes the test. Rejects it otherwise. */
+export const rejectKey = (reason: string): KeyRule =>
+  byUse({
+    preview: (value, { path, refusals }) => {
+      if (!isUnset(value)) refusals.push(`\`${path}\` ${reason}`);
+    },
+    copy: omitWithWarning(`it ${reason}`),
+  });
+
+/** Allows a string, or the strings of a list, that pass the test. The others are rejected. */
 export const allowIf =
   (isSafe: (value: string) => boolean, reason: string): KeyRule =>
-  (value, { path, refusals }) => {
+  (value, context) => {
     const unsafe = isUnset(value) ? [] : [value].flat().filter((item) => !isSafe(String(item)));
     if (unsafe.length === 0) return value;
-    refusals.push(`\`${path}\` (${unsafe.join(', ')}) ${reason}`);
-    return undefined;
+    const { use, path, refusals, warnings } = context;
+    const rejected = `\`${path}\` (${unsafe.join(', ')})`;
+    const message = `The preview omits ${rejected}: it ${reason}.`;
+    if (use === 'preview') refusals.push(`${rejected} ${reason}`);
+    else warnings.push(createWarning('preview-key-omitted', { subject: path, message }));
+    return Array.isArray(value) ? value.filter((item) => !unsafe.includes(item)) : undefined;
   };
 
 export const forEachItem =

@@ -1,3 +1,4 @@
+// The one table of service keys for previews, rehearsals, failover tests and backup verifications.
 import { posix } from 'node:path';
 import { createWarning } from '../../lib/warnings.ts';
 import { previewMountSchema } from './model.ts';
@@ -5,6 +6,7 @@ import {
   allowIf,
   allowKey,
   allowList,
+  byUse,
   forEachItem,
   forEachValue,
   forKeys,
@@ -19,6 +21,13 @@ export interface PreviewPaths {
   dir: string;
   /** Host paths that the live app writes to. */
   written: readonly string[];
+  /**
+   * Returns the path that a copy uses for a path of the app, or undefined if it has none. By default,
+   * it has only the paths in `dir`.
+   */
+  mapPath?: (path: string) => string | undefined;
+  /** Called for each mounted host path that an empty volume replaces. */
+  onMissing?: (path: string) => void;
 }
 
 const HOST_ACCESS = 'gives access to the node or to other containers';
@@ -30,11 +39,15 @@ const CAPABILITIES = new Set(
 );
 
 /** Whether a `security_opt` keeps the node's files hidden, unlike `systempaths=unconfined`. */
-export const isConfinedSecurityOption = (option: string): boolean =>
+const isConfinedSecurityOption = (option: string): boolean =>
   /^(no-new-privileges|(seccomp|apparmor|label)[:=])/.test(option);
 
 /** Directories of static files. Sockets, volumes and releases are elsewhere. */
 const STATIC_FILES = /^\/(srv|opt|usr|etc(?!\/covey(\/|$)))\/./;
+
+/** Host paths that exist on every machine and never contain app data. */
+const COMMON_HOST_PATHS =
+  /^\/(etc\/(localtime|timezone|ssl\/certs|ca-certificates)|usr\/share\/zoneinfo)(\/|$)/;
 
 const isWithin = (path: string, directory: string): boolean =>
   `${path}/`.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
@@ -48,8 +61,20 @@ function mayRead(source: string, { dir, written }: PreviewPaths): boolean {
 }
 
 /** Allows a host path that a preview may read. */
-export const readablePath = (paths: PreviewPaths): KeyRule =>
+const readablePath = (paths: PreviewPaths): KeyRule =>
   allowIf((path) => !path.startsWith('/') || mayRead(path, paths), 'is outside the repository');
+
+function pathInCopy(path: string, { dir, mapPath }: PreviewPaths): string | undefined {
+  if (mapPath) return mapPath(path);
+  return isWithin(posix.normalize(path), dir) ? path : undefined;
+}
+
+/** The rule for the `file` of a config or a secret. */
+export const sourceFileRule = (paths: PreviewPaths): KeyRule =>
+  byUse({
+    preview: readablePath(paths),
+    copy: (path) => path && (pathInCopy(String(path), paths) ?? '/dev/null'),
+  });
 
 const mountKeys = allowList(
   forKeys('type source target read_only consistency bind volume tmpfs image', allowKey),
@@ -62,8 +87,15 @@ const mount =
     const { type, source, target, read_only: readOnly } = previewMountSchema.parse(value);
     if (type === 'volume' || type === 'tmpfs' || type === 'image') return mountKeys(value, context);
     const path = posix.normalize(source ?? '');
-    const isSafe = readOnly ? mayRead(path, paths) : isWithin(path, paths.dir);
-    if (type === 'bind' && isSafe) return mountKeys(value, context);
+    if (type === 'bind') {
+      const own = pathInCopy(path, paths);
+      if (own !== undefined) return mountKeys({ ...Object(value), source: own }, context);
+      // A copy shows that the app works on a node that does not have the master's files.
+      if (context.use === 'preview' && readOnly && mayRead(path, paths)) return mountKeys(value, context);
+      if (context.use === 'copy' && COMMON_HOST_PATHS.test(path))
+        return { type, source, target, read_only: true };
+    }
+    paths.onMissing?.(source ?? String(type));
     const message = `The preview mounts an empty volume at ${target} instead of ${source} (\`${context.path}\`).`;
     context.warnings.push(
       createWarning('preview-mount-replaced', { subject: `${context.path}:${target}`, message }),
@@ -93,15 +125,24 @@ const namespace = (...modes: string[]): KeyRule =>
   allowIf((mode) => modes.includes(mode) || mode.startsWith('service:'), HOST_ACCESS);
 
 const without =
-  (excluded: string): KeyRule =>
+  (...excluded: string[]): KeyRule =>
   (value) =>
-    value && Object.fromEntries(Object.entries(value).filter(([key]) => key !== excluded));
+    value && Object.fromEntries(Object.entries(value).filter(([key]) => !excluded.includes(key)));
+
+/** A copy runs next to live apps, on a node that may have other hardware than the master. */
+const nodeResource = byUse({ preview: allowKey, copy: omitWithWarning('it depends on the node') });
+
+const deployOfCopy = allowList({
+  ...forKeys('replicas restart_policy', allowKey),
+  ...forKeys('endpoint_mode labels mode placement rollback_config update_config', omitKey),
+  resources: allowList({ limits: without('devices'), reservations: nodeResource }),
+});
 
 /**
- * Returns the allow list for a service of a preview.
+ * Returns the allow list for a service of a preview or a copy.
  * @param rename replaces the live app's domains in all strings of a value
  */
-export function previewServiceRule(paths: PreviewPaths, rename: KeyRule): KeyRule {
+export function isolatedServiceRule(paths: PreviewPaths, rename: KeyRule = allowKey): KeyRule {
   const hook = allowList({
     ...forKeys('command environment', rename),
     ...forKeys('user working_dir', allowKey),
@@ -126,24 +167,16 @@ export function previewServiceRule(paths: PreviewPaths, rename: KeyRule): KeyRul
     ...forKeys('ipv4_address ipv6_address link_local_ips mac_address driver_opts', omitKey),
   });
   return allowList({
-    ...forKeys(
-      'annotations attach cap_drop configs depends_on deploy develop dns dns_opt domainname',
-      allowKey,
-    ),
-    ...forKeys(
-      'env_file expose extends gpus group_add hostname image init isolation label_file links',
-      allowKey,
-    ),
+    ...forKeys('attach cap_drop configs depends_on develop dns_opt domainname env_file expose', allowKey),
+    ...forKeys('extends group_add hostname image init isolation label_file links', allowKey),
     ...forKeys('platform profiles pull_policy pull_refresh_after read_only restart runtime scale', allowKey),
-    ...forKeys('secrets stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty', allowKey),
-    ...forKeys('ulimits user working_dir blkio_config cgroup_parent pids_limit shm_size', allowKey),
-    ...forKeys(
-      'cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares',
-      allowKey,
-    ),
-    ...forKeys('cpus cpuset mem_limit mem_reservation mem_swappiness memswap_limit', allowKey),
-    ...forKeys('oom_kill_disable oom_score_adj', allowKey),
-    ...forKeys('command entrypoint healthcheck', rename),
+    ...forKeys('secrets stdin_open stop_grace_period stop_signal sysctls tmpfs tty', allowKey),
+    ...forKeys('ulimits user working_dir pids_limit shm_size oom_score_adj', allowKey),
+    ...forKeys('cpu_count cpu_percent cpu_period cpu_quota cpu_shares cpus', allowKey),
+    ...forKeys('mem_limit mem_reservation mem_swappiness memswap_limit', allowKey),
+    ...forKeys('annotations blkio_config cgroup_parent cpu_rt_period cpu_rt_runtime', nodeResource),
+    ...forKeys('cpuset gpus oom_kill_disable storage_opt', nodeResource),
+    ...forKeys('command entrypoint environment healthcheck', rename),
     ...forKeys('container_name mac_address ports', omitKey),
     ...forKeys('post_start pre_stop', forEachItem(hook)),
     ...forKeys(
@@ -152,11 +185,13 @@ export function previewServiceRule(paths: PreviewPaths, rename: KeyRule): KeyRul
     ),
     ...forKeys('userns_mode uts', rejectKey(HOST_ACCESS)),
     ...forKeys('provider models', rejectKey('runs outside the preview and is shared with the live app')),
-    build,
+    // A copy runs the images that were built for the app.
+    build: byUse({ preview: build, copy: without('tags', 'cache_to') }),
     cap_add: allowIf((name) => CAPABILITIES.has(name.toUpperCase().replace(/^CAP_/, '')), HOST_ACCESS),
     cgroup: allowIf((mode) => mode === 'private', HOST_ACCESS),
+    deploy: byUse({ preview: allowKey, copy: deployOfCopy }),
+    dns: byUse({ preview: allowKey, copy: omitKey }),
     dns_search: omitWithWarning('short names could resolve to live hosts'),
-    environment: (value, context) => rename(without('HAPROXY')(value, context), context),
     external_links: omitWithWarning('it links to containers outside the preview'),
     extra_hosts: extraHosts,
     ipc: namespace('none', 'private', 'shareable'),

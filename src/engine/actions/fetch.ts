@@ -51,6 +51,8 @@ const schema = z.object({
   hosts: z.record(z.string(), z.string()).optional(),
   /** For a preview: it gets no outbound network. */
   offline: z.boolean().optional(),
+  /** The preview is a kept rehearsal, so it gets the compose keys that the tested copy had. */
+  isRehearsal: z.boolean().optional(),
   /** For an app with settings: the settings of this release. */
   settings: releaseSettingsSchema.optional(),
 });
@@ -80,7 +82,7 @@ export const fetchStep = defineNodeStep({
   beforePlan: true,
   run: async (deps: FetchDeps, action, options): Promise<FetchResult> => {
     const fetched = await fetchRelease(deps, withUploadAddress(action), options);
-    if (action.hosts) await markAsPreview(action.folder, action.hosts, action.offline);
+    if (action.hosts) await markAsPreview(action.folder, action.hosts, action);
     if (action.settings) await writeReleaseSettings(action.folder, action.settings);
     return {
       ...fetched,

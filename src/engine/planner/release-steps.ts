@@ -37,6 +37,7 @@ export function addFetch(
   steps.add(node, `fetch ${describeCode(commit, record.settings)} from ${from}`, {
     ...fetch,
     ...(trial?.offline && { offline: true }),
+    ...(trial?.rehearsal && { isRehearsal: true }),
     ...(settings && { settings }),
   });
 }

@@ -31,6 +31,7 @@ export function releaseCopyActions(
       from: master,
       hosts: trial?.hosts,
       ...(trial?.offline && { offline: true }),
+      ...(trial?.rehearsal && { isRehearsal: true }),
       ...(settings && { settings }),
     },
     build: {

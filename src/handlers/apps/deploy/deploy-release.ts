@@ -203,6 +203,7 @@ export async function resolveDeployRequest(
       from: '',
       hosts: preview?.hosts,
       ...(preview?.offline && { offline: true }),
+      ...(preview?.rehearsal && { isRehearsal: true }),
       ...(releaseSettings && {
         settings: {
           ...releaseSettings,

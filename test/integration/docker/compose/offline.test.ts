@@ -197,7 +197,7 @@ it('an offline preview is reached by Caddy and the node, and reaches only its al
     for (const network of networks) await engine.removeNetwork(network);
   });
   await write('compose.yaml', JSON.stringify(appModel()));
-  await markAsPreview(dir, {}, true);
+  await markAsPreview(dir, {}, { offline: true });
   const declared = await compose.config(dir, project);
   await compose.pin(dir, project, { images: {}, logLimits: undefined });
   await compose.up(dir, project);

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type CopyPaths, createIsolatedCopy } from '../../../../src/docker/compose/isolated-copy.ts';
+import { toPreviewModel } from '../../../../src/docker/compose/preview.ts';
 import { withSecretFiles } from '../../../../src/docker/compose/secret-files.ts';
+import { PREVIEW_NOTES } from '../../../../src/docker/preview/model.ts';
 
 const ID = 'a'.repeat(64);
 const paths: CopyPaths = {
@@ -75,7 +77,7 @@ describe('isolation from the node and the live app', () => {
 
   it('drops unsafe capabilities, volumes of other containers and remote logging', () => {
     const { web } = copied({
-      cap_add: ['NET_ADMIN', 'CHOWN'],
+      cap_add: ['SYS_ADMIN', 'CHOWN'],
       volumes_from: ['container:other', 'db'],
       logging: { driver: 'syslog' },
     });
@@ -170,4 +172,49 @@ it('starts no container of a stopped service, and uses a subnet that no app need
   const { services } = config as Model;
   expect([services.web?.scale, services.worker?.scale]).toEqual([undefined, 0]);
   expect(config).toHaveProperty('x-covey-offline.subnet', '198.18.254.0/24');
+});
+
+it.each(['CAP_NET_BIND_SERVICE', 'chown', 'cap_setuid', 'NET_RAW'])('adds the capability %s', (name) => {
+  expect(copied({ cap_drop: ['ALL'], cap_add: [name] }).web.cap_add).toEqual([name]);
+});
+
+describe('a kept rehearsal', () => {
+  function kept(web: object, rest: object = {}) {
+    const marker = { hosts: {}, offline: true, isRehearsal: true };
+    const options = { ...marker, project: 'kept', dir: paths.release.original };
+    const model = toPreviewModel({ services: { web }, ...rest }, options);
+    expect(model).toHaveProperty([PREVIEW_NOTES, 'refusals'], []);
+    return model as Model;
+  }
+  const bind = (path: string, rest: object = {}) => [{ type: 'bind', source: path, target: path, ...rest }];
+
+  it.each<[string, unknown, unknown]>([
+    ['cap_add', ['SYS_ADMIN', 'chown'], ['chown']],
+    ['security_opt', ['systempaths=unconfined', 'no-new-privileges'], ['no-new-privileges']],
+    ['privileged', true, undefined],
+    ['devices', [{ source: '/dev/dri', target: '/dev/dri' }], undefined],
+    ['gpus', [{ count: -1 }], undefined],
+    [
+      'deploy',
+      { resources: { limits: { cpus: 1 }, reservations: { devices: [{ count: 1 }] } } },
+      { resources: { limits: { cpus: 1 } } },
+    ],
+    ['network_mode', 'host', undefined],
+    ['pid', 'host', undefined],
+    ['pid', 'service:db', 'service:db'],
+    ['ipc', 'shareable', 'shareable'],
+    ['domainname', 'example.com', 'example.com'],
+    ['extra_hosts', ['self=127.0.0.1', 'mail=host-gateway'], ['self=127.0.0.1']],
+    ['post_start', [{ command: ['migrate'], privileged: true }], [{ command: ['migrate'] }]],
+    ['volumes', bind('/etc/localtime'), bind('/etc/localtime', { read_only: true })],
+    ['volumes', bind('/srv/media', { read_only: true }), [{ type: 'volume', target: '/srv/media' }]],
+    ['key_of_a_later_compose', true, undefined],
+  ])('runs `%s: %j` as the tested copy did', (key, value, expected) => {
+    expect(copied({ [key]: value }).web[key]).toEqual(expected);
+    expect(kept({ [key]: value }).services.web?.[key]).toEqual(expected);
+  });
+
+  it('gets an empty file for a config on the node', () => {
+    expect(kept({}, { configs: { a: { file: '/root/a' } } }).configs).toEqual({ a: { file: '/dev/null' } });
+  });
 });
