@@ -188,6 +188,7 @@ const LONG = [
   'proxy/hold-repeat',
   'proxy/hold-slow',
   'proxy/hold-streams',
+  'proxy/host-network',
   'proxy/idle-connections',
   'proxy/ipv6',
   'proxy/isolation',

@@ -43,6 +43,9 @@ export const LEASE_TERMS_CAPABILITY = 'lease-terms';
 /** The peer replicates no data that an undo may discard, also for apps without settings. */
 export const GATED_REPLICATION_CAPABILITY = 'gated-replication';
 
+/** The peer leads a domain to a service on the host network. */
+export const HOST_SITES_CAPABILITY = 'host-sites';
+
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 

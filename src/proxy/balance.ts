@@ -4,6 +4,7 @@ import { type AppRecord, siteUrls } from '../app/record.ts';
 import type { BalanceState, ClusterView } from '../cluster/view.ts';
 import type { CaddyBalance } from '../render/balance.ts';
 import type { CaddyApp } from '../render/caddy.ts';
+import { HOST_UPSTREAM_SUFFIX } from '../render/caddyfile/host-upstreams.ts';
 import type { HaproxyBalance } from '../render/haproxy/balance.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 
@@ -41,7 +42,7 @@ export function spreadPorts(
 function upstreams({ balanced, caddyfile, ct }: AppRecord): string[] {
   const own = Object.entries(ct).filter(([service]) => balanced?.services.includes(service));
   return upstreamsOf({ caddyfile, ct: Object.fromEntries(own) }).map(
-    ({ container, port }) => `${container}:${port}`,
+    ({ container, port, onHost }) => `${container}${onHost ? HOST_UPSTREAM_SUFFIX : ''}:${port}`,
   );
 }
 

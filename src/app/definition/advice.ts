@@ -11,6 +11,7 @@ import {
   serviceReplicas,
 } from './compose.ts';
 import { isProxyPort, type PublishedPort } from './host-needs.ts';
+import { hostSitePortsOf } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
 
 /** Warnings about compose files that are valid, but unlikely to work as their author expects. */
@@ -32,13 +33,21 @@ export function nodeAccessWarnings(config: ComposeConfig): Problem[] {
     const hostNetwork = createWarning('host-network', {
       subject: name,
       message: `Service ${name} uses the node's network, where ports 80 and 443 belong to covey's HAProxy. Its other ports are open only on the master, and \`ports\` has no effect.`,
-      fix: 'To serve it through every node, remove `network_mode: host`, and use `covey up --domain HOST`.',
+      fix: 'To serve it through every node, use `covey up --domain HOST=SERVICE:PORT`.',
     });
+    const sitePorts = hostSitePortsOf(config, name).map((port) =>
+      createWarning('host-network', {
+        subject: `${name}:${port}`,
+        message: `Service ${name} uses the node's network, so clients can also reach its port ${port} directly, without the domain's TLS and protection.`,
+        fix: 'To close the port, run `covey cluster firewall --apply`.',
+      }),
+    );
     // The members of a service on several nodes use the nodes' network by design.
     const isOnHost = service.network_mode === 'host' && service.labels?.['covey.nodes'] === undefined;
     return [
       ...(service.volumes?.some(({ source }) => isDockerSocket(source)) ? [socket] : []),
-      ...(isOnHost ? [hostNetwork] : []),
+      ...sitePorts,
+      ...(isOnHost && sitePorts.length === 0 ? [hostNetwork] : []),
     ];
   });
 }
@@ -69,7 +78,7 @@ export function unreachableUpstreamWarnings(
   return runningServices(config).flatMap(([name, service]) => {
     if (joinsNetwork(config, service, CLUSTER_NETWORK)) return [];
     const ct = { service: name, container: containers[name] ?? name };
-    if (upstreamsOf({ caddyfile, ct }).length === 0) return [];
+    if (upstreamsOf({ caddyfile, ct }).every(({ onHost }) => onHost)) return [];
     return createWarning('service-unreachable', {
       subject: name,
       message: `A CADDYFILE sends requests to service ${name}, but Caddy cannot reach it, because it is not on the network ${CLUSTER_NETWORK}.`,

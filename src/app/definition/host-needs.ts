@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
 import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
+import { hostSitePortsOf } from './service-routes.ts';
 
 /**
  * A node port that Docker must publish, chosen from the range `from` to `to`. An empty `address`
@@ -110,7 +111,11 @@ export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwo
         containersUsedBy(service).includes(name) ? [user] : [],
       ),
     }));
-  const hostNetworkPorts = running.flatMap(([name, service]) => hostNetworkPortsOf(name, service));
+  const hostNetworkPorts = running
+    .flatMap(([name, service]) => hostNetworkPortsOf(name, service))
+    .filter(
+      ({ service, from, protocol }) => protocol !== 'tcp' || !hostSitePortsOf(config, service).includes(from),
+    );
   return {
     ...(containers.length > 0 && { containers }),
     ...(hostNetworkPorts.length > 0 && { hostNetworkPorts }),
@@ -199,11 +204,18 @@ const WILDCARD_ADDRESSES = ['0.0.0.0', '::'];
 
 /**
  * Returns the published ports of each container. Ports that Docker chooses are omitted, because
- * they are always free.
+ * they are always free. On the host network, they are the ports that domains lead to.
  */
-export function portsOf({ services }: ComposeConfig): PublishedPort[] {
-  return Object.entries(services).flatMap(([service, definition]) => {
-    if (['host', 'none'].includes(definition.network_mode ?? '')) return [];
+export function portsOf(config: ComposeConfig): PublishedPort[] {
+  return Object.entries(config.services).flatMap(([service, definition]) => {
+    if (['host', 'none'].includes(definition.network_mode ?? ''))
+      return hostSitePortsOf(config, service).map((port) => ({
+        service,
+        from: port,
+        to: port,
+        protocol: 'tcp',
+        address: '',
+      }));
     const declared = (definition.ports ?? []).flatMap(({ published, protocol, host_ip: address }) => {
       const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
       if (from === '' || Number(from) === 0) return [];

@@ -1,6 +1,7 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinCaddyfiles } from '../../render/caddyfile/app.ts';
+import { HOST_UPSTREAM_SUFFIX } from '../../render/caddyfile/host-upstreams.ts';
 import {
   caddyfileMissingModules,
   caddyfileProblems,
@@ -16,7 +17,13 @@ import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sec
 import { withOwnContainers } from '../replace-upstreams.ts';
 import { isReachedByPort } from './balanced.ts';
 import { type ComposeConfig, composeSchema, containerNameFault, joinsNetwork } from './compose.ts';
-import { ROUTES_KEY, type RouteVariable, routesOf, servicesByAlias } from './service-routes.ts';
+import {
+  hostSitePortsOf,
+  ROUTES_KEY,
+  type RouteVariable,
+  routesOf,
+  servicesByAlias,
+} from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
 
 const CONTAINER = '$CONTAINER';
@@ -150,6 +157,15 @@ function addPorts(
 
 function bindContainer(caddyfile: string, name: string, input: RouteInput): string {
   if (!caddyfile.includes(CONTAINER)) return caddyfile;
+  const { config, containers } = input;
+  // Only the ports of generated sites have been checked against the node's own.
+  const isGenerated = caddyfile === config[ROUTES_KEY]?.[name]?.CADDYFILE;
+  if (
+    isGenerated &&
+    config.services[name]?.network_mode === 'host' &&
+    hostSitePortsOf(config, name).length > 0
+  )
+    return caddyfile.replaceAll(CONTAINER, `${containers[name]}${HOST_UPSTREAM_SUFFIX}`);
   return caddyfile.replaceAll(CONTAINER, reachableContainer(name, 'CADDYFILE', input));
 }
 

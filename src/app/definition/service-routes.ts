@@ -15,6 +15,8 @@ const serviceRoutesSchema = z.object({
   ignored: z.array(z.enum(ROUTE_VARIABLES)).optional(),
   /** The `container_name` that became an alias. A hand-written CADDYFILE may refer to it. */
   alias: z.string().optional(),
+  /** The ports of the node that the generated sites lead to, if the service is on the host network. */
+  hostPorts: z.array(z.int()).optional(),
 });
 export type ServiceRoutes = z.output<typeof serviceRoutesSchema>;
 
@@ -50,3 +52,7 @@ export function servicesByAlias(model: RoutedModel): Map<string, string> {
   const routes = Object.entries(model[ROUTES_KEY] ?? {});
   return new Map(routes.flatMap(([service, { alias }]) => (alias === undefined ? [] : [[alias, service]])));
 }
+
+/** Returns the ports of the node on which a service with the host network serves domains. */
+export const hostSitePortsOf = (model: RoutedModel, service: string): number[] =>
+  model[ROUTES_KEY]?.[service]?.hostPorts ?? [];

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { argTexts, type Caddyfile, type Directive } from '../../render/caddyfile/ast.ts';
+import { HOST_UPSTREAM_SUFFIX, withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';
 import { expandImports } from '../../render/caddyfile/snippets.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import { isBuiltInFrontend } from '../../render/haproxy/sections.ts';
@@ -15,6 +16,8 @@ export const upstreamSchema = z.object({
   protocol: z.enum(['https', 'h2c']).optional(),
   /** The name that the site uses in its TLS handshake, if it is fixed. */
   serverName: z.string().optional(),
+  /** Set if the container is on the host network, so that the port is one of the node. */
+  onHost: z.boolean().optional(),
 });
 
 export type Upstream = z.output<typeof upstreamSchema>;
@@ -29,8 +32,9 @@ export function upstreamsOf({ caddyfile, ct }: SiteFields): Upstream[] {
   const names = new Map(Object.values(ct).map((name) => [name.toLowerCase(), name]));
   const found = proxiesIn(directivesOf(caddyfile)).flatMap((proxy) =>
     targetsOf(proxy).flatMap(({ scheme, host, port }) => {
-      const container = names.get(host);
-      return container === undefined ? [] : [{ container, port, ...protocolOf(proxy, scheme) }];
+      const container = names.get(withoutHostSuffix(host));
+      const location = host.endsWith(HOST_UPSTREAM_SUFFIX) && { onHost: true };
+      return container === undefined ? [] : [{ container, port, ...protocolOf(proxy, scheme), ...location }];
     }),
   );
   return found.filter(
@@ -47,7 +51,7 @@ export function indexesOfSitesNeeding(caddyfile: string, hosts: readonly string[
   const names = new Set(hosts.map((host) => host.toLowerCase()));
   const needsHosts = (proxy: Directive) => {
     const targets = targetsOf(proxy);
-    return targets.length > 0 && targets.every(({ host }) => names.has(host));
+    return targets.length > 0 && targets.every(({ host }) => names.has(withoutHostSuffix(host)));
   };
   return directivesBySite(caddyfile).flatMap((directives, index) =>
     proxiesIn(directives).some(needsHosts) ? [index] : [],

@@ -104,6 +104,11 @@ export const appSettingsSchema = z.looseObject({
    * do not have it, so they keep their volumes when they move, fail over or are restored.
    */
   finds_data_files: z.boolean().optional(),
+  /**
+   * True if a service with a domain stays on the host network. Releases of 0.4.0 do not have it, so
+   * they keep their networks when they move, fail over or are restored.
+   */
+  keeps_host_network: z.boolean().optional(),
   variables: variablesSchema.optional(),
   /** True if `covey app adopt` converted the app. Its volumes then keep the names that they had. */
   adopted: z.boolean().optional(),

@@ -56,7 +56,11 @@ export async function analyzeDirectory(
   const analyze = async (changes: DirectoryAnalysis['changes']): Promise<DirectoryAnalysis> => {
     const { name, driver, owner, limits, baseDomain } = app;
     // An import copies directories only. The first `covey up` afterwards protects the data files.
-    const changed = { ...changeSettings(current, changes), finds_data_files: !app.isImport };
+    const changed = {
+      ...changeSettings(current, changes),
+      finds_data_files: !app.isImport,
+      keeps_host_network: true,
+    };
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
     const protectedSites = [
       ...(app.stored?.protectedSites ?? []),

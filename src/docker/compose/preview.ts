@@ -2,7 +2,9 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
-import { ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
+import { hostSitePortsOf, ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
+import { projectModelSchema } from '../../app/settings/model.ts';
+import { joinClusterNetwork, joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { PREVIEW_NOTES, type PreviewModel, type PreviewNotes, previewModelSchema } from '../preview/model.ts';
@@ -70,7 +72,7 @@ export function toPreviewModel(
   appModel: unknown,
   { hosts, offline, isRehearsal, project, dir }: PreviewMarker & { project: string; dir: string },
 ): unknown {
-  const declared = previewModelSchema.parse(appModel);
+  const declared = withoutHostSites(previewModelSchema.parse(appModel), project);
   const { model, names } = withoutLiveNames(declared);
   const replaceHosts = hostReplacer(hosts);
   const rename: KeyRule = (value) => mapModelStrings(value, replaceHosts);
@@ -88,7 +90,11 @@ export function toPreviewModel(
     networks: forEachValue(networkRule),
     volumes: forEachValue(volumeRule),
     [ROUTES_KEY]: forEachValue(
-      allowList({ CADDYFILE: rename, HAPROXY: omitKey, ...forKeys('ignored alias', allowKey) }),
+      allowList({
+        CADDYFILE: rename,
+        ...forKeys('HAPROXY hostPorts', omitKey),
+        ...forKeys('ignored alias', allowKey),
+      }),
     ),
     [SUMMARY_KEY]: () => previewSummary(summaryOf(declared), replaceHosts),
   });
@@ -121,6 +127,19 @@ export function toPreviewModel(
     'x-covey': { backup: { every: 'off' }, ...(rehearsal && { rehearsal }) },
     [PREVIEW_NOTES]: notes,
   };
+}
+
+/** Moves the services with a domain off the host network, where their ports belong to the live app. */
+function withoutHostSites(declared: PreviewModel, project: string): PreviewModel {
+  const names = Object.keys(declared.services).filter((name) => hostSitePortsOf(declared, name).length > 0);
+  if (names.length === 0) return declared;
+  const model = projectModelSchema.parse(declared);
+  for (const [name, service] of Object.entries(model.services)) {
+    if (!names.includes(name)) continue;
+    joinDefaultNetwork(model, service, project);
+    joinClusterNetwork(model, service);
+  }
+  return previewModelSchema.parse(model);
 }
 
 /** A preview has its own domains, and opens no ports. */

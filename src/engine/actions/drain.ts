@@ -199,7 +199,8 @@ export async function waitUntilDrained(
     const argv = ['cat', '/proc/net/tcp', '/proc/net/tcp6'];
     const { stdout } = await engine.exec(caddyContainer, argv, { signal });
     const connections = countConnectionsTo(stdout, addresses);
-    if (connections === 0) return 0;
+    // A container on the host network has no address of its own, so only Caddy can count its requests.
+    if (connections === 0 && !containers.some(({ hostNetwork }) => hostNetwork)) return 0;
     const requests = await caddyRequests(signal).catch(() => []); // On failure, wait for streams too.
     const hosts = containers.flatMap(({ id, name }) => [name, upstreamName(id)]);
     return countNonStreamTraffic(connections, requests, hosts);

@@ -31,6 +31,7 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { HOST_SITES_CAPABILITY } from '../../observed/facts.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import {
@@ -169,6 +170,12 @@ async function completeSpec(
   // An import copies directories only.
   if (!request.import && !existing?.record.importing)
     settings = await withDataFiles(deps, settings, { operation, existing, members });
+  // A change of the variables or domains must not move a served container to another network.
+  const mayChangeNetworks = Boolean(request.source) || !existing?.record.domains.length;
+  const servesHostSites = reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
+    peer ? peer.capabilities?.includes(HOST_SITES_CAPABILITY) : isDown,
+  );
+  if (mayChangeNetworks && servesHostSites) settings = { ...settings, keeps_host_network: true };
   if (request.variables) {
     const { variables: current, ...others } = settings;
     const scope = { app, owner: owner?.name };

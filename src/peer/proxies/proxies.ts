@@ -103,10 +103,18 @@ export async function startProxies(deps: {
     reload: () => routes.reapply(),
     logger,
   });
+  // The address is cached, so that later reloads do not depend on Docker.
+  let nodeAddress: string | undefined;
   const caddy = createCaddy({
     paths: { ...paths.caddy, links: { http: paths.haproxy.caddyHttp, https: paths.haproxy.caddyHttps } },
     exec: execIn(config.caddyContainer),
     trusted: () => settings.edge.get().trusted,
+    findNodeAddress: async () => {
+      nodeAddress ??= await engine.gateway(CLUSTER_NETWORK, { signal });
+      if (!nodeAddress)
+        logger.error(`Caddy cannot reach the host network: ${CLUSTER_NETWORK} has no gateway`);
+      return nodeAddress;
+    },
     loadWildcardCertificates: wildcardCertificates.load,
     orders,
     onLost: ({ message }) => {

@@ -20,6 +20,7 @@ import {
   prepareCaddyConfig,
 } from './config.ts';
 import type { CaddyConfig } from './config-schema.ts';
+import { resolveHostUpstreams } from './host-network.ts';
 import { closeIdleConnections } from './idle-connections.ts';
 import { serializeCaddyConfig } from './json.ts';
 import { withManagedCertificates } from './managed.ts';
@@ -108,6 +109,8 @@ export interface CaddyDeps {
   pace?: ReloadThrottle;
   /** Returns the addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
   trusted?: () => readonly string[];
+  /** Returns the node's IPv4 address on Caddy's network. Default: none. */
+  findNodeAddress?: () => Promise<string | undefined>;
   /** Default: no wildcard certificates. */
   loadWildcardCertificates?: WildcardCertificateLoader['load'];
   /** Default: Caddy orders all missing certificates after each load. */
@@ -126,6 +129,7 @@ export function createCaddy({
   exec,
   pace = createReloadThrottle(),
   trusted = () => [],
+  findNodeAddress = async () => undefined,
   loadWildcardCertificates = async () => [],
   orders,
   leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
@@ -222,7 +226,7 @@ export function createCaddy({
     const signal = timeoutSignal(LOAD_TIMEOUT_MS);
     const slot = newSocketSlot();
     const asides = { run: containerDirectory, pages };
-    const config = prepareCaddyConfig(desired, {
+    const config = prepareCaddyConfig(await resolveHostUpstreams(desired, findNodeAddress), {
       slot,
       delay: shutdownDelayMs,
       https,

@@ -3,6 +3,7 @@ import { isJsonObject, type JsonObject, objectsIn } from '../../lib/json.ts';
 import { UPSTREAM_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_PLACEHOLDER, STREAM_VARIABLES } from '../../render/caddyfile/streams.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
+import { withoutNodeAddress } from './host-network.ts';
 import { extractSharedRoutes } from './shared.ts';
 
 /** The idle connections of one reverse proxy. */
@@ -98,4 +99,4 @@ export function namedClosingRoute(routes: ReadonlySet<string>): Readonly<Record<
 
 /** Returns the host of an upstream address, in lower case. */
 export const hostOfDial = (dial: string): string =>
-  dial.replace(STREAM_PLACEHOLDER, '').replace(/:\d+$/, '').toLowerCase();
+  withoutNodeAddress(dial.replace(STREAM_PLACEHOLDER, '').replace(/:\d+$/, '')).toLowerCase();

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { STREAM_PLACEHOLDER } from '../../render/caddyfile/streams.ts';
 import type { CaddyAdminResponse } from './admin.ts';
+import { withoutNodeAddress } from './host-network.ts';
 import { SHARED_DIAL } from './shared.ts';
 
 /** The admin API path that reports in-flight requests. */
@@ -46,7 +47,7 @@ export function parseUpstreamRequests({ body }: CaddyAdminResponse): UpstreamReq
 }
 
 function requestsOf({ address, num_requests: count }: z.output<typeof upstreams>[number]): UpstreamRequests {
-  const host = address.slice(0, address.lastIndexOf(':')).toLowerCase();
+  const host = withoutNodeAddress(address.slice(0, address.lastIndexOf(':'))).toLowerCase();
   if (STREAM_PLACEHOLDER.test(host))
     return { host: host.replace(STREAM_PLACEHOLDER, ''), kind: 'both', count };
   if (host.endsWith('.')) return { host: host.slice(0, -1), kind: 'streams', count };

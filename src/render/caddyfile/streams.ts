@@ -1,4 +1,5 @@
 import { type Caddyfile, type Directive, NESTING_DIRECTIVES, type Word, word } from './ast.ts';
+import { withoutHostSuffix } from './host-upstreams.ts';
 
 /**
  * The Caddy variable that is a dot for a stream and unset for other requests.
@@ -93,7 +94,7 @@ function dependsOnName({ name, args, block = [] }: Directive): boolean {
 
 function markHost(upstream: Word, names: ReadonlySet<string>, variable: string): Word {
   const [text, host = '', port = '80'] = PLAIN_UPSTREAM.exec(upstream.text) ?? [];
-  const isOwnContainer = names.has(host.toLowerCase());
+  const isOwnContainer = names.has(withoutHostSuffix(host.toLowerCase()));
   if (text === undefined || !(isOwnContainer || text.includes('://'))) return upstream;
   return word(`${host}${isOwnContainer ? `{http.vars.${variable}}` : ''}:${port}`, upstream.position);
 }

@@ -166,6 +166,7 @@ export async function startNode({
       seen: inside.run,
     },
     exec: execIn(names.caddy),
+    findNodeAddress: () => engine.gateway(network),
     pace: pace.caddy,
     trusted,
     leaving,

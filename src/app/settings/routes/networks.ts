@@ -1,6 +1,8 @@
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import { nodePorts, reservedPortOwner } from '../../../lib/node-ports.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { SettingsContext } from '../context.ts';
 import type { ProjectModel, ProjectService } from '../model.ts';
 import { joinedText, startedServices } from './services.ts';
 
@@ -15,7 +17,7 @@ export const isOnClusterNetwork = (model: ProjectModel, { networks }: ProjectSer
   Object.keys(networks ?? {}).some((key) => isClusterNetwork(model, key));
 
 /** Moves a service to the app's default network. */
-function joinDefaultNetwork(model: ProjectModel, service: ProjectService, project: string): void {
+export function joinDefaultNetwork(model: ProjectModel, service: ProjectService, project: string): void {
   delete service.network_mode;
   service.networks = { default: null };
   model.networks = { default: { name: `${project}_default` }, ...model.networks };
@@ -76,30 +78,51 @@ export function joinClusterNetwork(model: ProjectModel, service: ProjectService)
   delete service.network_mode;
 }
 
+/** Returns why a domain cannot lead to these ports of the node, or undefined if it can. */
+function findHostPortObstacle(
+  ports: readonly number[],
+  { owner, settings }: SettingsContext,
+): { reason: string; fix: string } | undefined {
+  if (owner !== undefined)
+    return { reason: "a tenant's app cannot use the node's network", fix: 'Remove `network_mode`.' };
+  const taken = ports.find((port) => nodePorts.has(port) || reservedPortOwner(port) !== undefined);
+  if (taken !== undefined)
+    return {
+      reason: `covey uses its port ${taken} on every node`,
+      fix: "If it needs the node's network, let it listen on another port.",
+    };
+  if (settings.keeps_host_network) return undefined;
+  return {
+    reason: 'its settings are from an earlier version of covey',
+    fix: "If it needs the node's network, run `covey up` once all nodes are upgraded.",
+  };
+}
+
 /**
- * Prepares a service with a `network_mode` to receive requests from Caddy, which reaches only
- * containers on its own network. Returns a problem if the service cannot leave that mode.
+ * Prepares a service with a `network_mode` to receive requests from Caddy on these ports. It stays on
+ * the host network if it can, and otherwise leaves it. Returns a problem if neither is possible.
  */
-export function leaveNetworkMode(
+export function prepareNetworkMode(
   model: ProjectModel,
-  name: string,
-  project: string,
+  { name, ports }: { name: string; ports: readonly number[] },
+  context: SettingsContext,
 ): { problem?: string; warning?: Problem } {
   const service = model.services[name];
   if (!service?.network_mode) return {};
+  const refusal = `A domain cannot lead to service ${name}, because it has \`network_mode: ${service.network_mode}\``;
+  if (service.network_mode !== 'host')
+    return {
+      problem: `${refusal}. Remove that key, and let the service reach the others by their service names.`,
+    };
+  const obstacle = findHostPortObstacle(ports, context);
+  if (obstacle === undefined) return {};
+  const { reason, fix } = obstacle;
   const hostServices = startedServices(model).filter(([, each]) => each.network_mode === 'host');
   const usesLoopback = /\blocalhost\b|\b127\.0\.0\.1\b/.test(
     joinedText([service.environment, service.command]),
   );
-  if (service.network_mode !== 'host' || hostServices.length > 1 || usesLoopback)
-    return {
-      problem: `A domain cannot lead to service ${name}, because it has \`network_mode: ${service.network_mode}\`. Remove that key, and let the service reach the others by their service names.`,
-    };
-  joinDefaultNetwork(model, service, project);
-  const warning = createWarning('host-network', {
-    subject: name,
-    message: `Service ${name} runs without \`network_mode: host\`, because a domain leads to it. It cannot discover devices on the node's network, and only its \`ports\` are open.`,
-    fix: "If it needs the node's network, remove the domain.",
-  });
-  return { warning };
+  if (hostServices.length > 1 || usesLoopback) return { problem: `${refusal}, and ${reason}. ${fix}` };
+  joinDefaultNetwork(model, service, context.project);
+  const message = `Service ${name} runs without \`network_mode: host\`, because a domain leads to it and ${reason}. It cannot discover devices on the node's network, and only its \`ports\` are open.`;
+  return { warning: createWarning('host-network', { subject: name, message, fix }) };
 }

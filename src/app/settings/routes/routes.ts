@@ -20,11 +20,12 @@ import {
 } from './labels/findings.ts';
 import { type LabelTarget, type ProjectLabels, readProjectLabels } from './labels/site-rules.ts';
 import { nodeNeedsOf } from './needs.ts';
-import { joinClusterNetwork, leaveNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
+import { joinClusterNetwork, prepareNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
 import { generateHaproxy, type ProxiedPort, routePorts } from './ports.ts';
 import { enableProfiles, networkOwnerOf, startedServices } from './services.ts';
 import { type ResolvedSite, resolveSites } from './sites.ts';
 import { dropForbiddenTenantKeys } from './tenant-keys.ts';
+import { tlsTwinOf } from './web-ports.ts';
 import {
   hostsOfCaddyfile,
   ignoredVariableWarnings,
@@ -78,7 +79,7 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
   const resolution = resolveSites(model, domains);
   const reachable = makeSitesReachable(model, resolution.sites, context);
   const { sites } = reachable;
-  const routes = withCaddyfiles(written.routes, labels, sites);
+  const routes = withCaddyfiles(written.routes, model, labels, sites);
   const dropped = droppedLabelFindings(labels, sites);
   const ports = routePorts(model, {
     sites,
@@ -177,6 +178,11 @@ function describeWrittenRoutes(
   };
 }
 
+/** Returns the container ports to which the sites may send requests. */
+function portsOfSites({ services }: ProjectModel, sites: readonly ResolvedSite[]): number[] {
+  return [...new Set(sites.flatMap(({ via, port }) => [port, tlsTwinOf(services[via] ?? {}, port) ?? port]))];
+}
+
 /** Prepares the containers of the sites for Caddy, and omits the sites that it cannot reach. */
 function makeSitesReachable(
   model: ProjectModel,
@@ -185,11 +191,11 @@ function makeSitesReachable(
 ): { sites: ResolvedSite[]; problems: string[]; warnings: Problem[] } {
   const problems = new Map<string, string>();
   const warnings: Problem[] = [];
-  for (const name of new Set(sites.map(({ via }) => via))) {
-    const { problem = nameProblemOf(model, name, context), warning } = leaveNetworkMode(
+  for (const [name, own] of Map.groupBy(sites, ({ via }) => via)) {
+    const { problem = nameProblemOf(model, name, context), warning } = prepareNetworkMode(
       model,
-      name,
-      context.project,
+      { name, ports: portsOfSites(model, own) },
+      context,
     );
     if (problem !== undefined) problems.set(name, problem);
     if (warning !== undefined) warnings.push(warning);
@@ -197,10 +203,19 @@ function makeSitesReachable(
   return { sites: sites.filter(({ via }) => !problems.has(via)), problems: [...problems.values()], warnings };
 }
 
-function withCaddyfiles(routes: Routes, labels: ProjectLabels, sites: readonly ResolvedSite[]): Routes {
+function withCaddyfiles(
+  routes: Routes,
+  model: ProjectModel,
+  labels: ProjectLabels,
+  sites: readonly ResolvedSite[],
+): Routes {
   const changed = { ...routes };
   for (const [name, own] of Map.groupBy(sites, ({ via }) => via))
-    changed[name] = { ...routes[name], CADDYFILE: generateCaddyfile(labels, own, sites) };
+    changed[name] = {
+      ...routes[name],
+      CADDYFILE: generateCaddyfile(labels, own, sites),
+      ...(model.services[name]?.network_mode === 'host' && { hostPorts: portsOfSites(model, own) }),
+    };
   return changed;
 }
 
@@ -214,7 +229,7 @@ function withHaproxies(routes: Routes, project: string, ports: readonly ProxiedP
 /**
  * Returns the stored domains that the app serves. Nobody has requested an optional domain, which
  * comes from the cluster's base domain. It is therefore omitted if the compose file has sites of its
- * own, or if serving it would need an answer or a change to a service's network mode.
+ * own, or if serving it would need an answer or lead to a service with a network mode.
  * @param withhold returns a warning if the optional domain must not lead to this upstream
  */
 function servedDomains(

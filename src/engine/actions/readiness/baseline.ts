@@ -78,6 +78,18 @@ export const baselineStep = defineNodeStep({
   undo: null,
 });
 
+/** Like Caddy, this address of the node does not reach a program that listens only on 127.0.0.1. */
+const HOST_PROBE_ADDRESS = '127.0.0.2';
+
+/** Returns the address at which the peer probes a site's container, if it has one. */
+export function probeAddressOf(
+  { hostNetwork, networks }: Container,
+  { onHost }: Upstream,
+  network: string,
+): string | undefined {
+  return hostNetwork && onHost ? HOST_PROBE_ADDRESS : networks[proxyNetworkOf(networks, network)];
+}
+
 interface UpstreamRequests {
   sites: readonly Upstream[];
   network: string;
@@ -93,8 +105,8 @@ export async function requestUpstreams(
   signal: AbortSignal,
 ): Promise<Record<string, number>> {
   const responses = containers.filter(isRunningService).flatMap((container) => {
-    const host = container.networks[proxyNetworkOf(container.networks, network)];
     return sitesOf(container, sites).map(async (site) => {
+      const host = probeAddressOf(container, site, network);
       const isHttp = host && (site.http || site.protocol);
       const status = isHttp ? await requestStatus({ ...site, host }, signal, headers) : undefined;
       return status === undefined ? [] : [[upstreamKeyOf(site), status] as const];

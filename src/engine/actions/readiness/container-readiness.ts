@@ -1,8 +1,7 @@
-import { proxyNetworkOf } from '../../../access/people.ts';
 import type { Upstream } from '../../../app/definition/sites.ts';
 import type { Container } from '../../../docker/engine.ts';
 import type { AppDelay } from '../../delays.ts';
-import { type Baseline, isServerError, sitesOf, upstreamKeyOf } from './baseline.ts';
+import { type Baseline, isServerError, probeAddressOf, sitesOf, upstreamKeyOf } from './baseline.ts';
 import { acceptsConnections, detectOtherProtocol, type OtherProtocol, requestStatus } from './probes.ts';
 import type { StartupChecks } from './startup-checks.ts';
 
@@ -73,12 +72,12 @@ async function probeSites(
   options: ReadinessOptions,
 ): Promise<PendingContainer | undefined> {
   const { network, silent, baseline, signal } = options;
-  const { id, networks } = container;
+  const { id } = container;
   for (const site of sites) {
     const { port, http } = site;
     const wasServing = baseline?.serving.includes(upstreamKeyOf(site));
     const pending = { ...pendingFor(container, 'slow-start'), port };
-    const host = networks[proxyNetworkOf(networks, network)];
+    const host = probeAddressOf(container, site, network);
     silent.add(id);
     if (host === undefined) return pending;
     // A TLS port may require a client certificate, so it must respond only if it did before.
