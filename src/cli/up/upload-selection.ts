@@ -21,7 +21,7 @@ export interface SelectedUploadPaths {
   required: string[];
   mounted: string[];
   writable: WritableMount[];
-  /** The omitted directories, and the data files, whose data is already in a replicated volume. */
+  /** The directories and the data files whose data is already in a replicated volume. */
   inVolumes: DirectoryInVolume[];
 }
 
@@ -97,7 +97,8 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
       inSource(mount.path).map((path) => ({ ...mount, path })),
     ),
     inVolumes: paths.filter(exists).flatMap((path) =>
-      directoryOf(path).map((directory) => ({
+      // A named volume that is bound to a directory has that directory only as its seed.
+      (path.seed === undefined ? directoryOf(path) : [path.seed]).map((directory) => ({
         directory,
         volume: path.volume ?? '',
         mounts: path.mounts,

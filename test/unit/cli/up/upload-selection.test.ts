@@ -33,6 +33,20 @@ it('uploads only the data directories that fill a new volume', () => {
   });
 });
 
+it('compares the directory that a named volume is bound to with that volume', () => {
+  const { inVolumes } = selectUploadPaths({
+    root: '/src',
+    settings: { path: 'app', files: [], paths: [] },
+    config: {},
+    paths: [
+      { ...dataPath('settings'), path: 'bound' },
+      { ...dataPath('plain'), path: 'plain', seed: undefined },
+    ],
+    volumes: ['shop_settings', 'shop_plain'],
+  });
+  expect(inVolumes).toEqual([{ directory: 'app/settings', volume: 'shop_settings', mounts: [] }]);
+});
+
 it('keeps a file that is mounted on its own from an omitted directory', async () => {
   const root = await mkdtemp(join(tmpdir(), 'covey-selection-'));
   onTestFinished(() => rm(root, { recursive: true }));
