@@ -16,8 +16,8 @@ export function dataPathWarnings(input: DeployInput): Problem[] {
 }
 
 function newVolumeWarnings({
-  path: { path, seedIsEmpty },
-  volume: { name: volume, seed },
+  path: { path, seed, seedIsEmpty },
+  volume: { name: volume },
   copy,
 }: NewDataVolume): Problem[] {
   if (copy) {

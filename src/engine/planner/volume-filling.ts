@@ -54,7 +54,7 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
   return paths.flatMap((path) => {
     const { volume: name } = path;
     // An import fills the volumes with the data of the old host.
-    const seed = record.importing ? undefined : path.seed;
+    const seed = record.importing ? undefined : seedOf(input, path);
     if (name === undefined || !record.volumes.includes(name) || taken.includes(name)) return [];
     const volume = {
       name,
@@ -67,6 +67,15 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
     };
     return [{ path, volume, copy: record.importing ? undefined : findCopySource(input, path) }];
   });
+}
+
+/** No source has this directory. Like any missing seed, it yields an empty volume that the service's user owns. */
+const EMPTY_SEED = '.git/covey-empty';
+
+/** Returns undefined for a plain or anonymous volume, which gets its files and its owner from the image. */
+function seedOf(input: DeployInput, { path, seed, volume }: SummaryPath): string | undefined {
+  const replacesOtherStorage = volume === generatedName(input, path) && !parseServiceMount(path);
+  return seed ?? (replacesOtherStorage ? EMPTY_SEED : undefined);
 }
 
 /** Returns the mount in which the running release has the data of a path, if it has any. */
@@ -184,7 +193,10 @@ export function addSeed(steps: PlanBuilder, input: DeployInput): void {
 export function addMountCopy(steps: PlanBuilder, input: DeployInput): void {
   const { releaseDir, identity, record, survey } = input;
   const { project } = identity;
-  const volumes = newDataVolumes(input).flatMap(({ volume, copy }) => (copy ? [{ ...volume, ...copy }] : []));
+  // A copy from outside the source has no seed, so that its files keep their owners.
+  const volumes = newDataVolumes(input).flatMap(({ path, volume, copy }) =>
+    copy ? [{ ...volume, ...copy, seed: path.seed }] : [],
+  );
   const anonymous = (survey.mounted ?? []).flatMap(({ imageId, mounts, ...container }) => {
     const own = mounts
       .filter(({ isAnonymous }) => isAnonymous)

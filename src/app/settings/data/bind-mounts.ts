@@ -137,7 +137,7 @@ function storeInVolume(
   for (const { service, mount } of mounts) {
     mountVolume(mount, key);
     // Docker would give an empty volume the owner that the directory has in the image.
-    if (seed !== undefined && numericUserOf(service)) mount.volume = { nocopy: true };
+    if (use === 'data' && numericUserOf(service)) mount.volume = { nocopy: true };
   }
   if (use === 'data') draft.choices.remember(path);
   return {

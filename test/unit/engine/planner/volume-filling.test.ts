@@ -84,6 +84,28 @@ describe('a new data directory', () => {
   });
 });
 
+describe('a new volume for storage outside the source', () => {
+  it.each(['/srv/cache', '~/notes', '../files', 'bound'])(
+    'gets its owner from the seed step for %s',
+    (path) => {
+      const plan = planDeploy(planWith([path]));
+      expect(actionOf(plan, 'seed@n1')?.volumes).toMatchObject([{ name: nameOf(path) }]);
+      expect(plan.warnings.map(({ reason }) => reason)).toEqual(
+        path === 'bound' ? [] : ['volume-starts-empty'],
+      );
+    },
+  );
+
+  it("is left to Docker if it replaces an anonymous volume, which has the image's owner", () => {
+    expect(ids(planDeploy(planWith(['web:/data'])))).not.toContain('seed@n1');
+  });
+
+  it('keeps the owners of the files that it copies from the node', () => {
+    const plan = planDeploy(planWith(['/srv/a'], { before, mounts: [mount('/srv/a', '/data')] }));
+    expect(actionOf(plan, 'copy@n1')?.volumes.map(({ seed }) => seed)).toEqual([undefined]);
+  });
+});
+
 describe('data that the running release has elsewhere', () => {
   it.each<[path: string, running: Mount, subpath: string]>([
     ['./data', mount(`${OLD}/data`, '/data'), ''],

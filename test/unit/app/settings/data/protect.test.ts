@@ -143,16 +143,20 @@ describe('a bind mount', () => {
     expect([path?.seed, path?.seedIsEmpty]).toEqual(['data', seedIsEmpty]);
   });
 
-  it('is not filled from the image if the service has a numeric user', () => {
-    const { model } = protect({
-      mounts: { a: ['./data:/a'], b: ['./data:/b'] },
-      keys: { a: { user: '1000:1000' } },
-    });
-    expect(Object.values(model.services).map(({ volumes }) => volumes?.[0]?.volume)).toEqual([
-      { nocopy: true },
-      {},
-    ]);
-  });
+  it.each(['./data', '/srv/data', '../data'])(
+    'at %s is not filled from the image if the service has a numeric user',
+    (path) => {
+      const { model } = protect({
+        mounts: { a: [`${path}:/a`], b: [`${path}:/b`] },
+        acceptDefaults: true,
+        keys: { a: { user: '1000:1000' } },
+      });
+      expect(Object.values(model.services).map(({ volumes }) => volumes?.[0]?.volume)).toEqual([
+        { nocopy: true },
+        {},
+      ]);
+    },
+  );
 
   it('stays data when a later upload leaves it out or it looks like code', () => {
     const mounts = { web: ['./things:/things'] };
