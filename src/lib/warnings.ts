@@ -33,6 +33,7 @@ export const WARNING_REASONS = {
     'secret-unused',
     'secret-not-received',
     'secrets-unreadable',
+    'variable-unused',
     'variable-visible',
     'variables-differ',
   ],

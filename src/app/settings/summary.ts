@@ -109,6 +109,8 @@ export const appSummarySchema = z.object({
   differences: listOf(differenceSchema),
   /** The variables for which Compose would consult the shell. */
   usedVariables: listOf(z.string()),
+  /** The variables that are set by name, and that reach no service. */
+  unusedVariables: listOf(z.string()),
   questions: listOf(questionSchema),
   /** The variables that have no value and no default. */
   missingVariables: listOf(z.string()),

@@ -54,6 +54,7 @@ import {
   requestedRelease,
   requestedStop,
 } from './requested-settings.ts';
+import { ineffectiveVariableWarnings } from './variable-warnings.ts';
 
 export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'> {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
@@ -191,7 +192,8 @@ async function completeSpec(
       if (!dryRun) assertServesSites(app, record.domains, request.protect);
       if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, app, tenant, signal);
       const undecidedLabels = undecidedLabelsOf(summary?.siteLabels, record.protection);
-      return { dns, undecidedLabels, warnings: [...resolved.warnings, ...warnings] };
+      const variableWarnings = ineffectiveVariableWarnings(request, spec.settings, summary);
+      return { dns, undecidedLabels, warnings: [...resolved.warnings, ...warnings, ...variableWarnings] };
     },
     recordFields: (_, plan) => ({
       accepted_warnings: acceptedWarningsAfter(request, plan.warnings, existing?.record),

@@ -18,6 +18,7 @@ import type { EnvFileTexts } from './build-env-files.ts';
 const buildSchema = z.looseObject({
   context: z.string(),
   dockerfile: z.string().nullish(),
+  dockerfile_inline: z.string().nullish(),
   additional_contexts: z.record(z.string(), z.string()).nullish(),
   secrets: z.array(secretReference).nullish(),
 });
@@ -72,11 +73,32 @@ export async function buildInputsOf(model: unknown, source: BuildSource): Promis
 const comparableName = (image: string): string =>
   shortImageName(image.replace(/^docker-image:\/\/|:latest$/g, ''));
 
+/** Returns the paths of the stored env files that any build may read, from a context or as a secret. */
+export async function envFilesReadByBuilds(
+  model: unknown,
+  source: Omit<BuildSource, 'project'>,
+): Promise<string[]> {
+  const { root } = source;
+  const { services, secrets } = modelSchema.parse(unescapeDollars(model));
+  const { read, leaves } = openCheckout(root, async () => undefined);
+  const files: string[] = [];
+  for (const { build } of Object.values(services)) {
+    if (!build) continue;
+    // The tenant policy has not been applied yet, so nothing outside the source is read.
+    const path = posix.relative(root, posix.resolve(root, build.context, build.dockerfile ?? 'Dockerfile'));
+    const dockerfile = build.dockerfile_inline ?? ((await leaves(path)) ? undefined : await read(path));
+    const copied = await copiedEnvFiles(build, dockerfile, source);
+    const secretFiles = (build.secrets ?? []).flatMap(({ source: key }) => secrets?.[key]?.file ?? []);
+    files.push(...copied.keys(), ...secretFiles.map((file) => posix.relative(root, file)));
+  }
+  return files.filter((file) => source.envFiles.all.has(file));
+}
+
 /** Returns the stored env files that a build may read from its contexts. */
 async function copiedEnvFiles(
   { context, dockerfile: path, additional_contexts: others }: Build,
   dockerfile: string | undefined,
-  { root, envFiles }: BuildSource,
+  { root, envFiles }: Omit<BuildSource, 'project'>,
 ): Promise<EnvFileTexts> {
   const { read, leaves } = openCheckout(root, async () => undefined);
   const readInContext = async (name: string) => {

@@ -27,6 +27,15 @@ export function composeEnvFile(
   return { committed, values };
 }
 
+/** Whether a mounted directory shows an env file. Variables that are set by name do not create a `.env` there. */
+export function appearsInDirectory(
+  { file, committed }: { file: string; committed: string },
+  { variables, projectPath }: { variables: readonly AppVariable[]; projectPath: string },
+): boolean {
+  const isStored = variables.some((each) => each.file === file);
+  return isStored || committed !== '' || file !== posix.join(projectPath, ENV_FILE);
+}
+
 /** Every parser of env files reads such a value unchanged, with or without `format: raw`. */
 export const isPlainValue = (value: string): boolean => /^[\w./:@,+=-]*$/.test(value);
 

@@ -32,6 +32,7 @@ import { type ProjectScan, scanProject } from './scan.ts';
 import { withScratchDirectory } from './scratch.ts';
 import { findSourceDifferences } from './source-differences.ts';
 import { collectMountFacts, missingFileProblems } from './source-facts.ts';
+import { findUnusedVariables } from './unused-variables.ts';
 import {
   findExampleEnvFile,
   type LoadFindings,
@@ -125,6 +126,10 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
         problems: fileProblems,
         warnings: buildWarnings,
         differences: await findSourceDifferences(model, scan, source),
+        unusedVariables: await findUnusedVariables(
+          { declared, model, scan, envFiles },
+          { root, settings, variables },
+        ),
       },
     ];
     const { project, driver } = source;
@@ -278,6 +283,7 @@ function withFindings(model: ProjectModel, findings: readonly LoadFindings[]): P
   const variables = {
     missingVariables: escaped('missingVariables'),
     usedVariables: escaped('usedVariables'),
+    unusedVariables: escaped('unusedVariables'),
   };
   return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, differences, ...variables } };
 }

@@ -29,7 +29,7 @@ import { withBuildSecretFiles } from './build-secrets.ts';
 import { concealValues, keyOfVariables, type RevealedRelease, revealValues } from './concealed.ts';
 import type { DockerCall } from './config-command.ts';
 import { withGitDirectoryCovered, withSourceOnlyContexts } from './covey-files.ts';
-import { formatEnvFile } from './env-texts.ts';
+import { appearsInDirectory, formatEnvFile } from './env-texts.ts';
 import { type OpenedProject, openProject } from './load.ts';
 import { createValueRedactor } from './redact.ts';
 import { withScratchDirectory } from './scratch.ts';
@@ -114,12 +114,8 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
 
   function valueFileContext({ envFiles }: OpenedProject, set: VariableSet | undefined): ValueFileContext {
     const withValues = [...envFiles].filter(([, { values }]) => values.size > 0);
-    const stored = new Set(set?.variables.map(({ file }) => file));
-    const dotEnv = posix.join(release.settings.path, ENV_FILE);
-    // Variables that are set by name do not create a `.env` in a mounted directory.
-    const listed = withValues.filter(
-      ([file, { committed }]) => stored.has(file) || committed || file !== dotEnv,
-    );
+    const app = { variables: set?.variables ?? [], projectPath: release.settings.path };
+    const listed = withValues.filter(([file, { committed }]) => appearsInDirectory({ file, committed }, app));
     return {
       root: dir,
       directory,

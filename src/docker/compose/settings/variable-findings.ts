@@ -16,6 +16,7 @@ export interface LoadFindings {
   warnings: Problem[];
   missingVariables?: string[];
   usedVariables?: string[];
+  unusedVariables?: string[];
   differences?: SummaryDifference[];
 }
 

@@ -82,6 +82,50 @@ describe('the env files of a local project', () => {
   });
 });
 
+describe('a variable that is set by name', () => {
+  const unusedOf = async (names: string[], more: AppVariable[] = [], fields = {}) => {
+    const variables = [...names.map((name) => ({ name, value: 'a $ b', file: '' })), ...more];
+    return (await loadLocally(fields, { variables })).summary?.unusedVariables;
+  };
+
+  it('is unused unless the project refers to it or passes it on', async () => {
+    await write('web.env', `IN_FILE=1\nOVERRIDDEN=1\nURL=http://\${IN_FILE_VALUE}\n`);
+    await write(
+      'compose.yml',
+      `x-spare: \${IN_EXTENSION}
+services:
+  web:
+    build: { dockerfile_inline: FROM scratch, args: [ARGUMENT] }
+    env_file: web.env
+    environment: { A: "\${REFERENCED:-1}", VALUELESS: null, FIXED: "1", OVERRIDDEN: "1" }
+    secrets: [key]
+    configs: [text]
+  tool: { image: x, profiles: [tools], command: "\${IN_PROFILE}" }
+secrets: { key: { environment: SECRET } }
+configs: { text: { environment: CONFIG } }
+`,
+    );
+    const used =
+      'IN_FILE IN_FILE_VALUE ARGUMENT REFERENCED VALUELESS IN_PROFILE SECRET CONFIG COMPOSE_PROFILES COVEY_PREVIEW_A';
+    const unused = ['FIXED', 'IN_EXTENSION', 'OVERRIDDEN', 'UNKNOWN'];
+    expect(await unusedOf([...used.split(' '), ...unused])).toEqual(unused);
+  });
+
+  it.each([
+    ['env_file: .env', false, []],
+    ['volumes: ["./.env:/app/.env:ro"]', true, []],
+    ['volumes: [".:/app:ro"]', true, []],
+    ['volumes: [".:/app:ro"]', false, ['NAME']],
+    ['build: { dockerfile_inline: "COPY . ." }', true, []],
+    ['build: { dockerfile_inline: "COPY src ." }', true, ['NAME']],
+  ])('with `%s` and a stored .env (%s) leaves %j unused', async (key, hasDotEnv, unused) => {
+    await write('compose.yml', service(`    ${key}\n`));
+    const stored = hasDotEnv ? [{ name: 'OTHER', value: '1', file: '.env' }] : [];
+    const source = { kind: 'upload', commit: 'a'.repeat(40), env_in_builds: true };
+    expect(await unusedOf(['NAME'], stored, { source })).toEqual(unused);
+  });
+});
+
 describe('a project with settings', () => {
   it('is loaded from its subdirectory with the files and profiles of its .env, and is not written to', async () => {
     await write('app/.env', 'COMPOSE_FILE=base.yml:live.yml\nCOMPOSE_PROFILES=jobs\n');

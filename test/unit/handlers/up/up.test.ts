@@ -183,6 +183,24 @@ describe('Up', () => {
     expect(plan?.steps?.map(({ node }) => node)).toContain('n2');
   });
 
+  test.each([
+    [{ set: ['OPEN', 'USED'] }, /^No service uses the variable OPEN,.*`OPEN: \$\{OPEN\}`/],
+    [{ generate: ['OPEN'] }, /^No service uses the variable OPEN,/],
+    [{ unset: ['PASSWORD', 'PASWORD'] }, /^shop has no variable PASWORD,.*`covey env list shop`/],
+  ])('warns each time about the variables of %j that have no effect', async (names, expected) => {
+    const { set, generate, unset } = { set: [], generate: [], unset: [], ...names };
+    const cluster = createCluster({ shop }, { summary: { unusedVariables: ['EARLIER', 'OPEN'] } });
+    const messages = await cluster.up({
+      variables: { files: [], set: set.map((name) => ({ name, value: Buffer.from('1') })), generate, unset },
+    });
+    const plan = messages.find((message) => message.plan)?.plan;
+    const warnings = readWarnings(Object(plan)).filter(({ reason }) => reason === 'variable-unused');
+    expect(warnings.map(({ message, fix }) => `${message} ${fix}`)).toEqual([
+      expect.stringMatching(expected),
+    ]);
+    expect(acceptWarnings(warnings)).toEqual([]);
+  });
+
   test('loads the release with the sites that the request and the record protect', async () => {
     const cluster = createCluster({ shop: { ...shop, protection: [{ site: 'old.example.com', id: '1' }] } });
     await cluster.up({ protect: ['https://New.example.com/admin/', 'old.example.com'] });
