@@ -6,6 +6,7 @@ import { runCommand } from './command.ts';
 import { CoveyError } from './errors.ts';
 import { hasCode, ifExists, mountPoints, pathExists, syncDirectory } from './files.ts';
 import { isReleaseOf } from './release-names.ts';
+import { shellQuote } from './shell-quote.ts';
 
 export { pathExists as exists };
 
@@ -94,7 +95,7 @@ export async function removeDirAtomically(root: string, dir: string): Promise<vo
   const [mounted] = await mountPoints(dir);
   if (mounted !== undefined)
     throw new CoveyError('refused', `Cannot remove ${dir}: a file system is mounted at ${mounted}.`, {
-      hint: `Check that the mount is no longer needed, and then run \`umount ${mounted}\`.`,
+      hint: `Check that the mount is no longer needed, and then run \`umount ${shellQuote(mounted)}\`.`,
     });
   const trash = path.join(root, `.${path.basename(dir)}.leaving-${randomBytes(4).toString('hex')}`);
   try {

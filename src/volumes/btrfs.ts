@@ -3,6 +3,7 @@ import path from 'node:path';
 import { abortError, type CommandResult, runCommand } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 import { btrfsIoctl, type SubvolumeEntry, type SubvolumeMetadata } from './btrfs-ioctl.ts';
 
 export interface Subvolume extends SubvolumeMetadata {
@@ -192,7 +193,7 @@ export async function syncFilesystem(directory: string, options: BtrfsOptions = 
 export async function assertBtrfs(directory: string): Promise<void> {
   // The peer's container cannot see whether the host has a store that is only unmounted.
   const hint =
-    `If this node already has a volume store, mount it: run \`mount ${directory}\` on the host. If that fails, ` +
+    `If this node already has a volume store, mount it: run \`mount ${shellQuote(directory)}\` on the host. If that fails, ` +
     "check `dmesg | grep -i btrfs`. Do not format or resize the store's file. On a new node, or one without " +
     'an entry in /etc/fstab, run `node/install.sh --storage-only`, which preserves an existing store.';
   const type = (await ifExists(statfs(directory)))?.type;

@@ -5,6 +5,7 @@ import { interpolateText } from '../app/definition/interpolation.ts';
 import type { GeneratedVariable__Output as GeneratedVariable } from '../generated/covey/v1/GeneratedVariable.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
 
 const LOWER = 'abcdefghijklmnopqrstuvwxyz';
 const UPPER = LOWER.toUpperCase();
@@ -47,7 +48,7 @@ function signToken({ name, key, claims }: GeneratedVariable, earlier: ReadonlyMa
       'invalid',
       `Cannot generate the token ${name}, because it needs the value of ${unknown}.`,
       {
-        hint: `Add \`--env ${unknown}=VALUE\` with its current value.`,
+        hint: `Add \`--env ${shellQuote(unknown)}=VALUE\` with its current value.`,
       },
     );
   };

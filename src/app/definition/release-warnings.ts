@@ -1,4 +1,5 @@
 import type { Problem } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import {
   type OutsideResources,
@@ -79,7 +80,7 @@ function warningsWithSettings({ hasRoutes }: ReleaseFacts, summary: AppSummary):
       createWarning('data-not-replicated', {
         subject: path,
         message: `Volume ${path} is not replicated: its data stays behind when the app moves.`,
-        fix: `To use a new, replicated volume in its place, add \`--data ${path}\`.`,
+        fix: `To use a new, replicated volume in its place, add \`--data ${shellQuote(path)}\`.`,
       }),
     ),
   ];

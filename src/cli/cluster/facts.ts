@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import type { SshMachine } from './ssh.ts';
 
 /**
@@ -114,7 +115,7 @@ export function parseMachineFacts(target: string, text: string): MachineFacts {
   if (!numbers.success) {
     const message = `Cannot inspect ${target}: it did not return the expected system information.`;
     throw new CoveyError('failed', withOutput(message, text.trim().slice(0, 200)), {
-      hint: `Run \`ssh ${target} uname -a\` to check that the account can run commands.`,
+      hint: `Run \`ssh ${shellQuote(target)} uname -a\` to check that the account can run commands.`,
     });
   }
   return {

@@ -3,6 +3,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { formatSize, parseSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { isJson } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { interruptible } from '../session.ts';
@@ -62,6 +63,6 @@ async function growStore(
   const sizes = /^sizes (\d+) (\d+)$/.exec(lines.at(-1) ?? '');
   if (sizes) return { before: Number(sizes[1]), after: Number(sizes[2]), notes: lines.slice(0, -1) };
   throw new CoveyError('failed', withOutput(`${target} did not report the size of its store.`, output), {
-    hint: `Check that \`ssh ${target}\` opens a shell, then run the command again.`,
+    hint: `Check that \`ssh ${shellQuote(target)}\` opens a shell, then run the command again.`,
   });
 }

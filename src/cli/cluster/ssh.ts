@@ -148,11 +148,11 @@ const HINTS: readonly [RegExp, (target: string) => string][] = [
   [
     /IDENTIFICATION HAS CHANGED/,
     (target) =>
-      `The host key has changed. If the machine was reinstalled, remove the old key with \`ssh-keygen -R ${knownHostsName(target)}\`.`,
+      `The host key has changed. If the machine was reinstalled, remove the old key with \`ssh-keygen -R ${shellQuote(knownHostsName(target))}\`.`,
   ],
   [
     /Host key verification failed/,
-    (target) => `Run \`ssh ${target}\` once, compare the fingerprint, and accept the host key.`,
+    (target) => `Run \`ssh ${shellQuote(target)}\` once, compare the fingerprint, and accept the host key.`,
   ],
   [
     /UNPROTECTED PRIVATE KEY FILE/,
@@ -161,13 +161,13 @@ const HINTS: readonly [RegExp, (target: string) => string][] = [
   [
     /Permission denied|Too many authentication failures/,
     (target) =>
-      `Load your key with \`ssh-add KEY\`, pass it with \`--identity KEY\` if the command has that option, or install it with \`ssh-copy-id ${target}\`. A key with a passphrase needs \`ssh-add\`, because covey does not prompt for passwords.`,
+      `Load your key with \`ssh-add KEY\`, pass it with \`--identity KEY\` if the command has that option, or install it with \`ssh-copy-id ${shellQuote(target)}\`. A key with a passphrase needs \`ssh-add\`, because covey does not prompt for passwords.`,
   ],
   [/Could not resolve/, () => 'Check the host name, or use the IP address, such as `root@10.0.0.1`.'],
   [
     /Connection refused|timed out|No route to host|unreachable/i,
     (target) =>
-      `Check that the machine is running and that its firewall allows SSH. Test with \`ssh ${target}\`.`,
+      `Check that the machine is running and that its firewall allows SSH. Test with \`ssh ${shellQuote(target)}\`.`,
   ],
 ];
 
@@ -178,7 +178,7 @@ export function sshConnectionError(target: string, output: string): CoveyError {
     ? withOutput(`The SSH connection to ${target} failed.`, output)
     : `The SSH connection to ${target} was interrupted.`;
   return new CoveyError('unavailable', message, {
-    hint: hint ?? `Check that \`ssh ${target}\` works, then run the command again to resume.`,
+    hint: hint ?? `Check that \`ssh ${shellQuote(target)}\` works, then run the command again to resume.`,
   });
 }
 
@@ -191,7 +191,5 @@ export function sshHostOf(target: string): string {
 /** Returns the name under which the machine appears in `known_hosts`. */
 function knownHostsName(target: string): string {
   const port = target.startsWith('ssh://') ? /:(\d+)$/.exec(target)?.[1] : undefined;
-  return port === undefined || port === '22'
-    ? sshHostOf(target)
-    : shellQuote(`[${sshHostOf(target)}]:${port}`);
+  return port === undefined || port === '22' ? sshHostOf(target) : `[${sshHostOf(target)}]:${port}`;
 }

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { OutdatedReply__Output as OutdatedReply } from '../../generated/covey/v1/OutdatedReply.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
@@ -83,7 +84,7 @@ function newerTagSections(images: readonly AppImage[]): string[] {
 
 function templateSections(templates: OutdatedReply['templates']): string[] {
   const commands = templates.flatMap(({ app, template, error }) =>
-    error === '' ? [pastableCommand(`covey up catalog:${template} --name ${app}`)] : [],
+    error === '' ? [pastableCommand(`covey up catalog:${shellQuote(template)} --name ${app}`)] : [],
   );
   const errors = templates.flatMap(({ app, error }) => (error === '' ? [] : [`${app}: ${error}`]));
   const title = 'These templates have changed. To see the difference and rehearse the upgrade, run:';

@@ -1,7 +1,11 @@
+import { homedir } from 'node:os';
+import { posix } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { TenantLimits } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
 import { parseProtectedSite } from '../../app/protection.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../app/settings/change.ts';
+import { arePathsNested, normalizeMountPath } from '../../app/settings/data/mount-paths.ts';
 import { formatDomain } from '../../app/settings/domain.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { AppSummary } from '../../app/settings/summary.ts';
@@ -10,7 +14,7 @@ import type { SettingsReply__Output as SettingsReply } from '../../generated/cov
 import { type CheckedProject, checkProject } from '../apps/check-project.ts';
 import type { Prompt } from '../prompt.ts';
 import { type LocalVariables, readLocalVariables, STAND_IN_VALUE } from './local-variables.ts';
-import { type ProjectSelection, selectProject } from './project-directory.ts';
+import { type ProjectSelection, pathInRoot, selectProject } from './project-directory.ts';
 import { askForSuggestedDomains, askQuestions, type QuestionAnswers } from './questions.ts';
 import { type RouteAndPathChanges, routeAndPathChangesOf } from './request.ts';
 import type { DirectoryToDeploy } from './source.ts';
@@ -110,12 +114,29 @@ export async function analyzeDirectory(
     return await analyze({ ...last.changes, addDomains: answered, paths: [...paths, ...answers.paths] });
   };
 
-  const first = await analyze(requested);
+  const asTyped = await analyze(requested);
+  const paths = requested.paths.map((each) => ({
+    ...each,
+    path: withTildeIfMounted(each.path, asTyped.result.summary),
+  }));
+  const first = isDeepStrictEqual(paths, requested.paths) ? asTyped : await analyze({ ...requested, paths });
   const addDomains = app.stored ? [] : await chooseSuggestedDomains(first.result.summary, source, app);
   const withDomains = await analyzeWith(first, { addDomains, paths: [] });
   const questions = withDomains.isGuess ? [] : (withDomains.result.summary?.questions ?? []);
   if (app.prompt === undefined) return withDomains;
   return await analyzeWith(withDomains, await askQuestions(questions, app.prompt, app.isImport));
+}
+
+/** Reverts the shell's expansion in `--data ~/notes` if the project mounts that path with `~`. */
+function withTildeIfMounted(path: string, summary: AppSummary | undefined): string {
+  if (!posix.isAbsolute(path)) return path;
+  const mounted = (summary?.paths ?? []).map((each) => each.path);
+  if (mounted.includes(normalizeMountPath(path)) || !mounted.some((each) => each.startsWith('~')))
+    return path;
+  const relative = pathInRoot(homedir(), path);
+  if (relative === undefined) return path;
+  const withTilde = posix.join('~', relative);
+  return mounted.some((each) => arePathsNested(each, withTilde)) ? withTilde : path;
 }
 
 /** Returns the domains of another proxy's configuration that a new app without a domain gets. */

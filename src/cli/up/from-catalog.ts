@@ -8,6 +8,7 @@ import { CATALOG_PREFIX, templateIdOf } from '../../lib/catalog.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isHiddenInputName } from '../../lib/input-rules.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { uploadObjects } from '../../rpc/push-call.ts';
@@ -81,7 +82,7 @@ function flagThatSkipsRehearsal({ update, start }: UpFlags): string | undefined 
 }
 
 function skippedRehearsalWarning(flag: string, { entry }: TemplateReply, { name }: UpTarget): Problem {
-  const command = `covey up ${CATALOG_PREFIX}${entry ? templateIdOf(entry) : 'NAME'} --name ${name}`;
+  const command = `covey up ${CATALOG_PREFIX}${entry ? shellQuote(templateIdOf(entry)) : 'NAME'} --name ${name}`;
   return createWarning('rehearsal-skipped', {
     message: `\`${flag}\` skips the rehearsal, so the changed template is deployed untested.`,
     fix: `To test it on a copy of the data first, run \`${command}\`.`,

@@ -81,8 +81,8 @@ export async function describeLocalDataChanges(
       relative('', join(local.directory, path)).replace(/^(?!\.\.\/)/, './');
     const commands = changes.slice(0, MAX_LISTED_CHANGES).map((path) => {
       const target = file ? place.target : posix.join(place.target, posix.dirname(path), '/');
-      const copy = `covey cp ${shellQuote(localPathOf(path))} ${shellQuote(`${app}:${place.service}:${target}`)}`;
-      return `  \`${file?.format === 'sqlite' ? `covey stop ${app} && ${copy} && covey start ${app}` : copy}\``;
+      const command = `covey cp ${shellQuote(localPathOf(path))} ${shellQuote(`${app}:${place.service}:${target}`)}`;
+      return `  \`${file?.format === 'sqlite' ? `covey stop ${app} && ${command} && covey start ${app}` : command}\``;
     });
     const more = changes.length - commands.length;
     notes.push(

@@ -8,6 +8,7 @@ import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../docker/releas
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import { isReplicationSnapshot } from '../../volumes/sets.ts';
@@ -161,7 +162,7 @@ function keptDirectoryWarning({ place, mounted }: ReleaseLeftovers): Problem {
         }
       : {
           message: `${place} was not removed, because something is mounted in it.`,
-          fix: `Run \`umount ${mounted.join(' ')}\`. Then remove the directory, or let the next deploy remove it.`,
+          fix: `Run \`umount ${mounted.map(shellQuote).join(' ')}\`. Then remove the directory, or let the next deploy remove it.`,
         };
   return createWarning('release-directory-kept', { subject: place, ...text });
 }

@@ -1,5 +1,6 @@
 import { formatSize, GIB } from '../../lib/bytes.ts';
 import { errorFinding, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import type { BtrfsAllocation, BtrfsErrorCounts } from '../../volumes/filesystem-health.ts';
 
 /**
@@ -17,7 +18,7 @@ export function checkStoreErrors(root: string, counts: BtrfsErrorCounts, damaged
   return (checksumErrors + damagedBlocks > 0 ? errorFinding : warningFinding)(
     `the volume store has errors (${found.join(', ')})`,
     'Run `dmesg | grep -i btrfs` to find the affected files, and check the disk. After the repair, ' +
-      `run \`btrfs device stats --reset ${root}\`. See docs/guides/nodes.md, "Disk health".`,
+      `run \`btrfs device stats --reset ${shellQuote(root)}\`. See docs/guides/nodes.md, "Disk health".`,
   );
 }
 

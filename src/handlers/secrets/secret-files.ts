@@ -16,6 +16,7 @@ import { ifExists, writeIfChanged } from '../../lib/files.ts';
 import { incrementalFlatMap } from '../../lib/incremental.ts';
 import { SECRET_NAME } from '../../lib/input-rules.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import {
@@ -282,7 +283,7 @@ export function createSecretFiles(deps: {
     variables,
     check: {
       name: 'secrets',
-      hint: `Run \`ls -ld ${directory}\` to check the directory.`,
+      hint: `Run \`ls -ld ${shellQuote(directory)}\` to check the directory.`,
       run: checkDirectory,
     },
     withFiles: ({ dir, project, owner, files }, work, signal = new AbortController().signal) =>

@@ -5,6 +5,7 @@ import type { LeaseKeeper } from '../../lease/keeper.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { pollUntil } from '../../lib/retry.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { createVolumeDriver, serveVolumeDriver } from '../../volumes/driver.ts';
 import { lastVolumeStateOf } from '../../volumes/snapshot-name.ts';
@@ -100,7 +101,7 @@ export function createVolumeCreationCheck(
     const app = mounts.ownerHere(volume);
     const emptyHint =
       'To start without the data instead, ' +
-      `run \`docker volume create --driver ${driver} --opt empty=true ${volume}\`.`;
+      `run \`docker volume create --driver ${shellQuote(driver)} --opt empty=true ${volume}\`.`;
     if (app === null) {
       throw new CoveyError(
         'refused',

@@ -1,4 +1,4 @@
-// Finds the `covey` commands that the messages and help texts of the source quote in backticks.
+// Finds the commands and flags that the messages and help texts of the source quote.
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
@@ -9,6 +9,8 @@ export interface QuotedCommand {
   location: string;
   /** The command, with `VALUE` in place of each value that the message inserts. */
   text: string;
+  /** The text around the inserted values. */
+  literals: string[];
   /** The source code of the inserted values. */
   values: string[];
   /** True if the message tells the user to run the command, and does not only name it. */
@@ -48,21 +50,27 @@ function isHelpText({ parent }: ts.Node): boolean {
   return ts.isCallExpression(parent) && /\.(option|argument|addHelpText)$/.test(parent.expression.getText());
 }
 
-function commandsIn(path: string): QuotedCommand[] {
+function commandsIn(path: string, pattern: RegExp): QuotedCommand[] {
   const source = readFileSync(join(root, path), 'utf8');
-  if (!source.includes('`covey ')) return [];
+  if (!/`(covey |--)|\\`|'.*`.*'/.test(source)) return [];
   const file = ts.createSourceFile(path, source, ts.ScriptTarget.Latest, true);
   const found = new Map<string, QuotedCommand>();
   const visit = (node: ts.Node): void => {
     const all: string[] = [];
     for (const form of isText(node) ? formsOf(node, all) : [])
-      for (const { 1: marked = '', index } of form.matchAll(/`((?:[^`|]* \| )?covey [^`]*)`/g)) {
+      for (const { 1: inBackticks, 2: bare, index } of form.matchAll(pattern)) {
+        const marked = inBackticks ?? bare;
+        if (marked === undefined) continue;
         const location = `${path}:${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}`;
         const text = marked.replace(MARKED, VALUE).replaceAll('\n', ' ');
         const isHelp = isHelpText(node);
-        found.set(`${location} ${text}`, {
+        found.set(`${location} ${marked}`, {
           location,
           text,
+          literals: marked
+            .replaceAll('\n', ' ')
+            .split(MARKED)
+            .filter((_, at) => at % 2 === 0),
           values: [...marked.matchAll(MARKED)].map(([, at]) => all[Number(at)] ?? ''),
           isSuggestion: !isHelp && SUGGESTS.test(form.slice(0, index)),
           isHelp,
@@ -74,8 +82,20 @@ function commandsIn(path: string): QuotedCommand[] {
   return [...found.values()];
 }
 
-export function findQuotedCommands(): QuotedCommand[] {
-  return globSync('{src,web}/**/*.{ts,tsx}', { cwd: root, exclude: ['src/generated', 'web/french'] }).flatMap(
-    commandsIn,
+const findInSource = (pattern: RegExp): QuotedCommand[] =>
+  globSync('{src,web}/**/*.{ts,tsx}', { cwd: root, exclude: ['src/generated', 'web/french'] }).flatMap(
+    (path) => commandsIn(path, pattern),
   );
+
+/** Returns the `covey` commands in backticks. */
+export const findQuotedCommands = (): QuotedCommand[] => findInSource(/`((?:[^`|]* \| )?covey [^`]*)`/g);
+
+/**
+ * Returns everything that a user may paste into a shell: flags and the commands of any program in
+ * backticks, and the templates from which such text is assembled.
+ */
+export function findShellTexts(coveyCommands: readonly string[]): QuotedCommand[] {
+  const inBackticks = '`((?:--)?[a-z][a-z-]* [^`]*)`|`[^`]*`';
+  const start = `(?:covey (?:${coveyCommands.join('|')})|--[a-z-]+) `;
+  return findInSource(new RegExp(`${inBackticks}|^ ?(${start}(?=.*${MARK})[^\`]*(?<![.]))$`, 'g'));
 }

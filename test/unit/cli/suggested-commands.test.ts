@@ -8,7 +8,8 @@ import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
 import { OLD_FLAGS, translateLine } from '../../../src/cli/old-spellings.ts';
 import { loadProgram } from '../../../src/cli/program.ts';
-import { findQuotedCommands, type QuotedCommand, VALUE } from './quoted-commands.ts';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
+import { findQuotedCommands, findShellTexts, type QuotedCommand, VALUE } from './quoted-commands.ts';
 
 const quoted = findQuotedCommands();
 const suggestions = quoted.filter(({ isSuggestion }) => isSuggestion);
@@ -83,18 +84,71 @@ test('no suggestion is abbreviated with an ellipsis', () => {
 
 /** Values with these names are validated names and IDs, or literals, which a shell leaves unchanged. */
 const PLAIN_VALUE =
-  /(^|\.)(app|name|node|master|slave|to|from|of|owner|user|id|key|zone|cluster|snapshot|volume|command|kind|operation|tenant|service|base|opposite|source|theirs|saved|[A-Z_]+)$|^\w+\[0\]$|^ownerOf\(/;
+  /(^|\.)(app|name|node|master|slave|to|from|of|owner|user|id|key|zone|cluster|snapshot|volume|command|kind|operation|tenant|service|base|opposite|source|theirs|saved|port|published|container|[A-Z_]+)$|^\w+\[0\]$|^ownerOf\(/;
 
 /** These values are flags or lists of validated names, which the shell is meant to split. */
-const SEVERAL_WORDS = /^(san|branch|flag|words|line|\w+Flags)$|\.join\(' '\)$/;
+const SEVERAL_WORDS = /^(san|branch|flag|words|line|\w+Flags?)$|\.join\(' '\)$|^namesOf\(/;
 
-test('every other value that a message inserts into a command is quoted for the shell', () => {
-  const unquoted = quoted.flatMap((each) =>
-    each.values
-      .filter((value) => ![PLAIN_VALUE, SEVERAL_WORDS, /shellQuote/].some((form) => form.test(value)))
-      .map((value) => describe(each, value)),
+/** These values are port numbers, or the names of containers, volumes, variables, apps and nodes. */
+const PLAIN_IN_FILE: Readonly<Record<string, RegExp>> = {
+  'src/app/settings/routes/labels/findings.ts': /^Number\.parseInt/,
+  'src/app/settings/routes/ports.ts': /^(start|hostPortOf\(port\))$/,
+  'src/app/settings/routes/sites.ts': /^target$|'SERVICE'$/,
+  'src/app/tenant/sites.ts': /^fault\.needle$/,
+  'src/cli/catalog/template-text.ts': /^variable$/,
+  'src/engine/actions/clear.ts': /^names$/,
+  'src/engine/claims/split-hosts.ts': /^other$/,
+  'src/engine/planner/cutover.ts': /^writer$/,
+  'src/engine/planner/driver-change.ts': /^full$/,
+  'src/engine/planner/warnings.ts': /former$/,
+  'src/handlers/apps/deploy/adoption.ts': /^first$/,
+  'src/handlers/doctor/checks/proxies.ts': /^containers\[|Container$/,
+  'src/peer/proxies/proxies.ts': /Container$/,
+  'src/workflows/drill-run.ts': /^slave &&/,
+};
+
+/** Unless it is quoted, a shell splits this value, expands it in three ways, and removes its quotes. */
+const AWKWARD_VALUE = `~/my  notes/$HOME/*/'a'/"b"`;
+
+const isPlain = (value: string, location: string): boolean =>
+  !value.includes('shellQuote') &&
+  [PLAIN_VALUE, SEVERAL_WORDS, PLAIN_IN_FILE[location.replace(/:.*/, '')]].some((form) => form?.test(value));
+
+const shellTexts = findShellTexts((await loadProgram()).commands.map((command) => command.name()));
+
+/** Returns the words that a shell makes of each text. `insert` replaces the values that can be anything. */
+async function wordsInShell(shell: string, insert: (value: string) => string): Promise<string[]> {
+  const lines = shellTexts.map(({ location, literals, values }) => {
+    // The shell runs no program: each text becomes the arguments of printf, without its operators.
+    const raw = literals.map((text) => text.replace(/[<>|&;()]/g, ' '));
+    const text = String.raw(
+      { raw },
+      ...values.map((value) => (isPlain(value, location) ? VALUE : insert(value))),
+    );
+    return `command eval ${shellQuote(`printf '[%s]' ${text}`)} 2>&1; echo`;
+  });
+  const { stdout } = await execa(shell, { input: ['PATH=', ...lines].join('\n') });
+  const results = stdout.split('\n').filter((line) => line !== '');
+  expect(results.filter((line) => !line.startsWith('['))).toEqual([]);
+  expect(results).toHaveLength(shellTexts.length);
+  return results;
+}
+
+test('the search finds flags, the commands of other programs, and commands without backticks', () => {
+  expect(shellTexts.map(({ text }) => text)).toEqual(
+    expect.arrayContaining(['--host-path value', 'chmod 600 value', 'covey app deploy value value']),
   );
-  expect(unquoted).toEqual([]);
+});
+
+test.each(['sh', 'bash'])('%s passes on every value in a command or a flag unchanged', async (shell) => {
+  const intended = await wordsInShell(shell, () => 'INSERTED');
+  const pasted = await wordsInShell(shell, (value) =>
+    value.includes('shellQuote') ? shellQuote(AWKWARD_VALUE) : AWKWARD_VALUE,
+  );
+  const changed = shellTexts.filter(
+    (_, at) => pasted[at] !== intended[at]?.replaceAll('INSERTED', () => AWKWARD_VALUE),
+  );
+  expect(changed.map((each) => describe(each, each.values.join(', ')))).toEqual([]);
 });
 
 test('the cluster never suggests a `covey up` with flags that could deploy another directory', () => {

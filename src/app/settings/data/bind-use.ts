@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { DataFileFormat, PathSetting, PathUse } from '../settings.ts';
 import type { BoundPath } from './bound-paths.ts';
 import {
@@ -110,7 +111,7 @@ function choiceFault({ path, kind, inSource }: BoundPath, use: PathUse): string 
   if (use === 'host')
     return inSource === undefined
       ? undefined
-      : `${path} cannot stay on the node, because each release has a new copy of the source. Mount an absolute path instead, or use \`--data ${path}\`.`;
+      : `${path} cannot stay on the node, because each release has a new copy of the source. Mount an absolute path instead, or use \`--data ${shellQuote(path)}\`.`;
   if (kind === 'file')
     return `${path} cannot be stored in a volume, because it is a single file. Mount the directory that contains it instead. \`--data\` accepts a file once all nodes run covey 0.4.0, unless the app belongs to a tenant.`;
   return containsProject(path) && inSource !== undefined

@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { PathUse } from '../settings.ts';
 import { type DataDraft, mountNamesOf, type ServiceMount } from './draft.ts';
 
@@ -20,7 +21,7 @@ export function decideHostPath(
   const { owner, acceptDefaults } = draft.context;
   if (chosen === 'host' && owner)
     draft.problems.push(
-      `${label} cannot stay on the node, because the app belongs to a tenant. Use \`--data ${path}\`.`,
+      `${label} cannot stay on the node, because the app belongs to a tenant. Use \`--data ${shellQuote(path)}\`.`,
     );
   if (chosen !== undefined) return chosen;
   if (owner || acceptDefaults) {
@@ -30,7 +31,7 @@ export function decideHostPath(
   const names = mountNamesOf(mounts);
   draft.questions.push({ kind: 'host-path', path, mounts: names });
   draft.problems.push(
-    `${label} is a directory on the node that the app can write to (${names.join(', ')}). Use \`--data ${path}\` to store it in a replicated volume, or \`--host-path ${path}\` to leave it on the node, unprotected.`,
+    `${label} is a directory on the node that the app can write to (${names.join(', ')}). Use \`--data ${shellQuote(path)}\` to store it in a replicated volume, or \`--host-path ${shellQuote(path)}\` to leave it on the node, unprotected.`,
   );
   return undefined;
 }

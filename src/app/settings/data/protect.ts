@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { unescapeText } from '../../definition/model-text.ts';
 import type { SettingsContext } from '../context.ts';
@@ -76,7 +77,7 @@ function reportDataInRelease(draft: DataDraft, bound: BoundPath): void {
       createWarning('release-directory-writable', {
         subject: path,
         message: `${path} seems to be data, but is part of the release (${mounts.join(', ')}). Each deploy discards the app's changes to it.`,
-        fix: `To keep the changes, use \`--data ${path}\`. If it is not data, use \`--release-path ${path}\`.`,
+        fix: `To keep the changes, use \`--data ${shellQuote(path)}\`. If it is not data, use \`--release-path ${shellQuote(path)}\`.`,
       }),
     );
   }

@@ -1,4 +1,5 @@
 import type { Problem } from '../../../lib/problem.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
 import type { SettingsContext } from '../context.ts';
@@ -260,7 +261,7 @@ function servedDomains(
   const warning = createWarning('setting-unused', {
     subject: host,
     message: `The default domain ${host} is not served, because ${reason}.`,
-    fix: `To serve it, choose its port, for example with \`--domain ${host}=${best.service}:${best.port}\`.`,
+    fix: `To serve it, choose its port, for example with \`--domain ${shellQuote(host)}=${best.service}:${best.port}\`.`,
   });
   return { domains: requested, warnings: requested.length > 0 ? [] : [warning] };
 }

@@ -1,5 +1,6 @@
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { domainAddress, formatDomain, parseDomain } from '../domain.ts';
 import type { ProjectModel } from '../model.ts';
@@ -112,11 +113,13 @@ function undecidedProblem(
   candidates: readonly UpstreamCandidate[],
 ): string {
   const address = domainAddress(domain);
-  const flags = candidates.map(({ service, port }) => `\`--domain ${address}=${service}:${port}\``);
+  const flags = candidates.map(
+    ({ service, port }) => `\`--domain ${shellQuote(address)}=${service}:${port}\``,
+  );
   if (flags.length > 1)
     return `The domain ${address} could lead to several ports. Choose one: ${flags.join(', ')}.`;
   const names = domain.service ? [domain.service] : possibleSiteServices(model).map(([name]) => name);
-  const general = `\`--domain ${address}=${names.length === 1 ? names[0] : 'SERVICE'}:PORT\``;
+  const general = `\`--domain ${shellQuote(address)}=${names.length === 1 ? names[0] : 'SERVICE'}:PORT\``;
   if (flags.length === 1)
     return `The domain ${address} could lead to several services (${names.join(', ')}). Use ${flags[0]}, or ${general} for another one.`;
   const where =
@@ -134,7 +137,7 @@ function hostPortWarnings(model: ProjectModel, site: ResolvedSite): Problem[] {
     createWarning('service-unreachable', {
       subject: address,
       message: `The domain ${address} leads to port ${site.port} of service ${site.service}, but the compose file maps that node port to container port ${target}.`,
-      fix: `If the container listens on ${target}, use \`--domain ${address}=${site.service}:${target}\`.`,
+      fix: `If the container listens on ${target}, use \`--domain ${shellQuote(address)}=${site.service}:${target}\`.`,
     }),
   ];
 }

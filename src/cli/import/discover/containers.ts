@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RemoteHost } from '../remote.ts';
 
 export interface HostMount {
@@ -81,7 +82,7 @@ export async function assertDockerAccess(
       });
     throw new CoveyError('unavailable', `Docker is not available on ${host.name}. ${message}`, {
       cause: thrown,
-      hint: `Check that \`ssh ${host.name} docker ps\` works.`,
+      hint: `Check that \`ssh ${shellQuote(host.name)} docker ps\` works.`,
     });
   }
 }
@@ -124,7 +125,7 @@ function parseInspection<Item>(host: RemoteHost, schema: z.ZodType<Item>, output
   } catch {
     // The output has the values of variables, so the error does not quote it.
     throw new CoveyError('failed', `Cannot parse the output of \`docker inspect\` on ${host.name}.`, {
-      hint: `Check that \`ssh ${host.name} true\` prints nothing. A login script must not write to standard output.`,
+      hint: `Check that \`ssh ${shellQuote(host.name)} true\` prints nothing. A login script must not write to standard output.`,
     });
   }
 }

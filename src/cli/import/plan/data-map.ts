@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { isSystemPath, isTimeZoneFile } from '../../../app/settings/data/classify.ts';
 import { parseServiceMount, serviceMountName, subpathOf } from '../../../app/settings/data/mount-paths.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { pathInRoot } from '../../up/project-directory.ts';
 import type { HostContainer, HostMount } from '../discover/containers.ts';
 
@@ -110,7 +111,7 @@ export function mapData(input: DataMapInput): DataMap {
       );
     else if (origins.some(({ isAttachedOnDemand }) => isAttachedOnDemand))
       map.problems.push(
-        `${path} cannot be copied, because its storage is mounted only while a container runs. Remove \`--data ${path}\`, or pass \`--leave ${path}\` and copy it later with \`covey cp DIR APP:SERVICE:PATH\`.`,
+        `${path} cannot be copied, because its storage is mounted only while a container runs. Remove \`--data ${shellQuote(path)}\`, or pass \`--leave ${shellQuote(path)}\` and copy it later with \`covey cp DIR APP:SERVICE:PATH\`.`,
       );
     else if (sources[0] !== undefined) {
       const exclude = [...new Set(separate.flatMap((each) => subpathOf(path, each) ?? []))];
@@ -163,10 +164,10 @@ function belongsToSystem({ type, source, isWritable }: HostMount, listed: Listed
 }
 
 function leftBehindProblem(path: string, { label }: FoundMount, listed: ListedPath | undefined): string {
-  const leave = `To leave it on the old host, pass \`--leave ${path}\`.`;
+  const leave = `To leave it on the old host, pass \`--leave ${shellQuote(path)}\`.`;
   if (listed === undefined)
     return `${path} is mounted at ${label}, but the compose file does not mount it there. Add the mount to the compose file. ${leave}`;
-  return `${path} (${label}) would not be copied. To copy a directory or a volume, pass \`--data ${path}\`. To copy a file, move it into the project and mount it with a relative path. ${leave}`;
+  return `${path} (${label}) would not be copied. To copy a directory or a volume, pass \`--data ${shellQuote(path)}\`. To copy a file, move it into the project and mount it with a relative path. ${leave}`;
 }
 
 /** Returns a sentence for each container outside the project that can write to the copied data. */
@@ -183,7 +184,7 @@ export function otherWriterProblems(
         )
         .map(
           ({ path }) =>
-            `The container ${name} is not a service of the project, but can write to ${path}. Stop it first, or pass \`--leave ${path}\`.`,
+            `The container ${name} is not a service of the project, but can write to ${path}. Stop it first, or pass \`--leave ${shellQuote(path)}\`.`,
         ),
     );
 }

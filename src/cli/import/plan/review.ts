@@ -1,5 +1,6 @@
 import { formatSize } from '../../../lib/bytes.ts';
 import { CoveyError, ignoreCode } from '../../../lib/errors.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { print, printJson, sanitizeLine } from '../../output.ts';
 import { nodesOfPlan, printPlanned } from '../../up/deploy.ts';
@@ -18,7 +19,7 @@ const REHEARSAL_NOTES = [
 ];
 
 const emptiedNote = (volume: string): string =>
-  `The copy gets an empty volume for ${volume}, because the original writes to that storage. To let both write there, pass \`--share ${volume}\`.`;
+  `The copy gets an empty volume for ${volume}, because the original writes to that storage. To let both write there, pass \`--share ${shellQuote(volume)}\`.`;
 
 /**
  * Prints the findings and the summary.

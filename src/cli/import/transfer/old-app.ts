@@ -1,6 +1,7 @@
 import type { ProjectModel } from '../../../app/settings/model.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { retry } from '../../../lib/retry.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { type HostContainer, listHostContainers } from '../discover/containers.ts';
 import { type HostProject, serviceContainersOf } from '../discover/project.ts';
 import type { RemoteHost } from '../remote.ts';
@@ -56,7 +57,7 @@ export function openOldApp(host: RemoteHost, project: HostProject): OldApp {
   const shell = (text: string, ...args: string[]) => ['sh', '-c', text, 'sh', ...args];
   let beforeStop: HostContainer[] = [];
   return {
-    restartCommand: `ssh ${host.name} sh ${script}`,
+    restartCommand: `ssh ${shellQuote(host.name)} sh ${script}`,
 
     findStoppingApp: async (signal) =>
       appOfRestartScript(await host.run(shell(READ_FILE, script), { signal })),

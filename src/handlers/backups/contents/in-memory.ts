@@ -1,6 +1,7 @@
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CoveyError } from '../../../lib/errors.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { MEMORY_FILESYSTEM_TYPES } from '../../secrets/index.ts';
 
 /**
@@ -20,7 +21,7 @@ export async function withMemoryDirectory<T>(
       'refused',
       `${memory} on ${node} is not an in-memory file system, so secrets would be written to disk.`,
       {
-        hint: `Run \`mount -t tmpfs tmpfs ${memory}\` on ${node}.`,
+        hint: `Run \`mount -t tmpfs tmpfs ${shellQuote(memory)}\` on ${node}.`,
       },
     );
   } finally {

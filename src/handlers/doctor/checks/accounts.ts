@@ -6,6 +6,7 @@ import {
   okFinding,
   warningFinding,
 } from '../../../lib/check.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 
 /** Reports what other local users of the machine can access. */
 export interface AccountSource {
@@ -53,7 +54,7 @@ export function checkDirectoryPermissions(directories: readonly PathPermissions[
   if (open.length === 0) return okFinding('other local users cannot access the directories of apps');
   return warningFinding(
     `every local user can access the data and passwords of apps in ${open.join(', ')}`,
-    `Run \`chmod o= ${open.join(' ')}\`. This does not affect containers. If a user needs access, ` +
+    `Run \`chmod o= ${open.map(shellQuote).join(' ')}\`. This does not affect containers. If a user needs access, ` +
       'grant it through a group with `chgrp`.',
   );
 }
@@ -69,7 +70,7 @@ export function checkSettingsPermissions(
   const { path } = settings;
   return warningFinding(
     `${path} contains secrets, and every local user can read it`,
-    `Run \`chmod 600 ${path}\`.`,
+    `Run \`chmod 600 ${shellQuote(path)}\`.`,
   );
 }
 
@@ -79,8 +80,8 @@ export function checkMountOptions(mount: StoreMount | undefined): Finding {
   const { root, file } = mount;
   const options = missing.join(',');
   const commands = [
-    ...(file === undefined ? [] : [`chmod 600 ${file}`]),
-    `mount -o remount,${options} ${root}`,
+    ...(file === undefined ? [] : [`chmod 600 ${shellQuote(file)}`]),
+    `mount -o remount,${options} ${shellQuote(root)}`,
     `sed -i -E 's#^(\\S+\\s+${root}\\s+\\S+\\s+\\S+)#\\1,${options}#' /etc/fstab`,
     'docker restart covey-peer',
   ];
@@ -89,6 +90,6 @@ export function checkMountOptions(mount: StoreMount | undefined): Finding {
       'so a program that an app writes to a volume could gain root privileges on this node',
     `Run \`${commands.join('; ')}\`. This applies to containers that start afterwards. ` +
       'If an app needs setuid programs or devices in its volumes, ' +
-      `run \`mount -o remount,suid,dev ${root}\` and set the same options in /etc/fstab.`,
+      `run \`mount -o remount,suid,dev ${shellQuote(root)}\` and set the same options in /etc/fstab.`,
   );
 }

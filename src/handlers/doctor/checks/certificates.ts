@@ -8,6 +8,7 @@ import {
   warningFinding,
 } from '../../../lib/check.ts';
 import { DAY_MS } from '../../../lib/durations.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RootFingerprints } from '../../certificates/index.ts';
 
 export interface CertificateValidity {
@@ -61,7 +62,7 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
 }
 
 function reissueHint({ node, address }: CertificateSource): string {
-  const san = address === undefined ? '' : ` --san ${address}`;
+  const san = address === undefined ? '' : ` --san ${shellQuote(address)}`;
   return (
     'Renew the certificates of all nodes with `covey cluster ca renew`, as shown in ' +
     'docs/guides/access.md, "Renew certificates". To reissue only this one, ' +
@@ -105,7 +106,7 @@ export function checkKeyMode(file: string, mode: number): Finding {
   if ((mode & 0o077) === 0) return okFinding(`${file} has mode ${digits}`);
   return errorFinding(
     `${file} has mode ${digits}, so users other than root can access it`,
-    `Run \`chmod 600 ${file}\`.`,
+    `Run \`chmod 600 ${shellQuote(file)}\`.`,
   );
 }
 
@@ -159,7 +160,7 @@ export interface GitSource {
 }
 
 export function gitChecks(source: GitSource): Check[] {
-  return defineChecks(`Run \`ls -l ${source.directory}\` to check the SSH files.`, {
+  return defineChecks(`Run \`ls -l ${shellQuote(source.directory)}\` to check the SSH files.`, {
     git: async () => checkGitSshFiles(source.directory, await source.keyMode(), await source.knownHosts()),
   });
 }

@@ -62,7 +62,7 @@ export function checkVolumeStore(
   return errorFinding(
     `${root} is read-only`,
     'Run `dmesg | grep -i btrfs` to find the cause, such as a full disk (see the check "host disk"). ' +
-      `Then run \`mount -o remount,rw ${root}\`. If BTRFS refuses to remount after an error, ` +
+      `Then run \`mount -o remount,rw ${shellQuote(root)}\`. If BTRFS refuses to remount after an error, ` +
       'reboot the node.',
   );
 }
@@ -105,7 +105,7 @@ export function checkStoreSubvolume(root: string, supportsIncremental: boolean):
   return warningFinding(
     `${root} is a plain directory in a larger BTRFS file system, so every volume is received as a full copy`,
     'Convert it to a subvolume. Stop covey and the apps, ' +
-      `run \`mv ${root} ${root}.old\` and \`btrfs subvolume create ${root}\`, ` +
+      `run \`mv ${shellQuote(root)} ${shellQuote(root)}.old\` and \`btrfs subvolume create ${shellQuote(root)}\`, ` +
       'then copy the volumes and snapshots with `btrfs send` and `btrfs receive`.',
   );
 }
@@ -133,10 +133,10 @@ export function checkBlockedVolumes(leftovers: readonly VolumeLeftover[]): Findi
   const found = leftovers.map(
     ({ volume, path, error }) => `${path} blocks volume ${volume}: ${error.replace(/\.$/, '')}`,
   );
-  const paths = leftovers.map(({ path }) => shellQuote(path)).join(' ');
+  const paths = leftovers.map(({ path }) => path);
   return errorFinding(
     found.join('; '),
-    `Copy out any files that you need, then run \`btrfs subvolume delete ${paths}\`. ` +
+    `Copy out any files that you need, then run \`btrfs subvolume delete ${paths.map(shellQuote).join(' ')}\`. ` +
       'For a plain directory, use `rm -r`.',
   );
 }
