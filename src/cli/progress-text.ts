@@ -118,7 +118,8 @@ export function outcomeLines(
 ): string[] {
   const changed = changedServicesOf(plan);
   const lines = [`${formatElapsedPrefix(elapsed)} ${outcome.app}: done`];
-  if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
+  // After a backup, the ID of the running release would be mistaken for that of the backup.
+  if (outcome.deployId !== '' && !outcome.backup) lines[0] += `, deploy ${outcome.deployId}`;
   if (outcome.rehearsal) return [...lines, ...rehearsalLines(outcome.rehearsal)];
   if (outcome.wait) lines.push(sanitizeLine(waitText(outcome.wait)));
   else if (changed.some(({ startFirst }) => startFirst)) lines.push('No requests were held.');

@@ -1,5 +1,5 @@
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
-import { type AppRecord, type NamedRecord, parseDeployDate } from '../../app/record.ts';
+import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -8,8 +8,9 @@ import { createWarning, hasReason, readWarnings } from '../../lib/warnings.ts';
 import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { arrivingVolumes } from './release-data.ts';
-import { abbreviateCommit, droppedVolumes } from './release-steps.ts';
+import { droppedVolumes } from './release-steps.ts';
 import { outdatedReplicaWarnings, volumeRestoredWarning } from './restore.ts';
+import { rollbackRangeText } from './rollback-text.ts';
 import { formatVolumeList, type SnapshotChoice } from './snapshot-choice.ts';
 
 /** Returns warnings about the data and the redundancy that a deploy loses or lacks. */
@@ -175,7 +176,7 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
   return [
     createWarning('release-rolled-back', {
       subject: target.record.deploy_id ?? '',
-      message: `${identity.name} is rolled back from ${describeRelease(old)} to ${describeRelease(target.record)}.`,
+      message: `${identity.name} is rolled back ${rollbackRangeText(old, target, input.releases)}.`,
       ...(choices.length > 0 &&
         old.commit === target.record.commit && {
           fix: `Both releases have the same code. To keep the current data, run \`${codeOnly}\` instead.`,
@@ -204,13 +205,6 @@ function startsEmptyWarning(
       fix: `To get its data back, run \`covey snapshot restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
     }),
   });
-}
-
-function describeRelease({ commit, deploy_date, settings }: AppRecord): string {
-  const at = parseDeployDate(deploy_date);
-  const day = at === null ? '' : ` (deployed ${new Date(at).toISOString().slice(0, 19)}Z)`;
-  if (settings?.source?.kind === 'upload') return `an upload${day}`;
-  return `${commit === undefined ? 'an unknown commit' : abbreviateCommit(commit)}${day}`;
 }
 
 function volumeRolledBackWarning(choice: SnapshotChoice, { identity, survey, now }: DeployInput): Problem {

@@ -224,7 +224,7 @@ describe('the outcome', () => {
   test('of a backup has its ID and size instead of its snapshots', async () => {
     const backup = { id: '1a2b3c4d5e6f', bytes: 5 * 1024 ** 2 };
     expect(await printed([outcome({ backup, snapshots: ['db@1'] })])).toEqual([
-      DONE,
+      '[  0.0s] shop: done',
       'saved backup 1a2b3c4d (5 MiB)',
     ]);
   });

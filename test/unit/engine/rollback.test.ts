@@ -252,7 +252,39 @@ describe('a rollback', () => {
     const settings = changeSettings(undefined, {});
     one.existing.record.settings = { ...settings, source: { kind: 'upload', commit: 'new56789abcdef' } };
     expect(warningTexts(planDeploy(one).warnings)[0]).toBe(
-      'shop is rolled back from an upload (deployed 2026-03-01T10:00:00Z) to old56789ab (deployed 2026-02-01T10:00:00Z).',
+      'shop is rolled back from the release of 2026-03-01T10:00:00Z to old56789ab (deployed 2026-02-01T10:00:00Z).',
+    );
+  });
+
+  it.each([
+    ['tags', 'docker.io/library/ghost:6', 'ghost:6', 'ghost:5'],
+    ['digests', 'ghost:5', 'ghost:5@sha256:bbbbbbbbbbbb', 'ghost:5@sha256:aaaaaaaaaaaa'],
+  ])('names the pulled images that differ by their %s', (_, name, from, to) => {
+    const one = input();
+    const settings = changeSettings(undefined, { source: { upload: 'a'.repeat(40) } });
+    const releaseOf = (base: AppRecord, image: string, id: string) => ({
+      record: { ...base, settings },
+      ended: null,
+      images: {
+        node: 'n1',
+        ids: { [image]: id, 'mysql:8': 'db', 'shop-job': `job-${id}` },
+        services: { web: id, db: 'db', job: `job-${id}` },
+        origins: {
+          [id]: { [image]: `sha256:${id.repeat(64)}` },
+          db: { 'mysql:8': '' },
+          [`job-${id}`]: { [`base:${id}`]: '' },
+        },
+      },
+    });
+    const [target, current] = [
+      releaseOf(one.target.record, 'ghost:5', 'a'),
+      releaseOf(one.existing.record, name, 'b'),
+    ];
+    const existing = { ...one.existing, record: current.record };
+    expect(
+      warningTexts(planDeploy({ ...one, existing, target, releases: [target, current] }).warnings)[0],
+    ).toBe(
+      `shop is rolled back from ${from} (deployed 2026-03-01T10:00:00Z) to ${to} (deployed 2026-02-01T10:00:00Z).`,
     );
   });
 
