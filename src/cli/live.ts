@@ -2,7 +2,7 @@ import type { WriteStream } from 'node:tty';
 import { styleText } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { print } from './output.ts';
+import { print, printWrapped } from './output.ts';
 import { formatElapsedPrefix, isStepInProgress, stepLine, stepText } from './progress-text.ts';
 import { hasStepResult, SLOW_STEP_MS, type StepView } from './step-view.ts';
 
@@ -32,10 +32,10 @@ export function createLiveView(terminal: WriteStream, elapsed: () => number): St
     if (lines.length === 0) update.clear();
     else update(lines.join('\n'));
   };
-  const printPermanently = (text: string) => {
+  const printPermanently = (text: string, write = print) => {
     // log-update's `persist` truncates text that is taller than the terminal.
     update.clear();
-    print(text);
+    write(text);
   };
   const timer = setInterval(draw, FRAME_INTERVAL_MS);
 
@@ -59,7 +59,7 @@ export function createLiveView(terminal: WriteStream, elapsed: () => number): St
       }
       draw();
     },
-    print: printPermanently,
+    print: (text) => printPermanently(text, printWrapped),
     close() {
       clearInterval(timer);
       update.clear();

@@ -4,9 +4,18 @@ import type { CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
 import { withConnectionFlags } from './suggestions.ts';
+import { wrapText } from './wrap-text.ts';
 
 export function print(line: string): void {
   printVerbatim(withConnectionFlags(withNodePaths(line)));
+}
+
+/** Like `print`, but breaks long lines between words on a terminal. Commands must be in backticks. */
+export function printWrapped(text: string): void {
+  const { isTTY, columns } = process.stdout;
+  const complete = withConnectionFlags(withNodePaths(text));
+  // A terminal of unknown size has 0 columns.
+  printVerbatim(isTTY && columns > 0 ? wrapText(complete, columns) : complete);
 }
 
 /** Prints data, in which quoted commands must stay as they are. */

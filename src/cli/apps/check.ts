@@ -3,7 +3,7 @@ import { defaultDriver } from '../../config/schema.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { EXIT_CHECK_NOT_RUN, EXIT_PROBLEMS } from '../exit.ts';
 import { isJson } from '../options.ts';
-import { print, printError, printJson, printVerbatim } from '../output.ts';
+import { print, printError, printJson, printVerbatim, printWrapped } from '../output.ts';
 import { interruptible } from '../session.ts';
 import { addSettingsFlags, hasSettingsFlag } from '../up/flags.ts';
 import { addCheckAsOptions, findLimitWithoutRole } from './check-as-options.ts';
@@ -64,7 +64,9 @@ export function checkCommand(): Command {
           await interruptible(async (signal) => {
             const { isOrdinary, ...result } = await checkAppDirectory(dir, checked, signal);
             if (json) printJson(result);
-            else print(checkResultText(result, options.showCaddyfile ?? false));
+            // A line break would change the meaning of a Caddyfile.
+            else if (options.showCaddyfile) print(checkResultText(result, true));
+            else printWrapped(checkResultText(result, false));
             if (!json && !options.as && !options.repo && isOrdinary)
               printVerbatim(`\n${upAdviceText(result.dir, process.cwd())}`);
             if (result.problems.length > 0) process.exitCode = EXIT_PROBLEMS;

@@ -12,7 +12,7 @@ export function failoverLines(app: string, settings: FailoverSettings): string[]
     ...(automatic || suspension
       ? []
       : [`If the master is lost, the app is down until you run \`covey failover now ${app}\`.`]),
-    ...(automatic || ['small-cluster', 'importing'].includes(suspension) ? costLines(app, settings) : []),
+    ...(isOrBecomesAutomatic(settings) ? costLines(app, settings) : []),
     ...(rebuild ? ['covey replaces a missing replica as soon as another node can store it.'] : []),
   ];
   return [
@@ -20,6 +20,28 @@ export function failoverLines(app: string, settings: FailoverSettings): string[]
     ...details.map((line) => `  ${sanitizeLine(line)}`),
   ];
 }
+
+/** Like `failoverLines`, but describes an automatic failover only by its cost. */
+export function briefFailoverLines(app: string, settings: FailoverSettings): string[] {
+  if (!isOrBecomesAutomatic(settings)) return failoverLines(app, { ...settings, rebuild: false });
+  const { automatic, suspension, intervalMs, unreplicated } = settings;
+  const loss =
+    intervalMs > 0
+      ? `, loses the writes since the last replication (every ${formatDuration(intervalMs)})`
+      : '';
+  const details = [
+    ...missingDataLines(unreplicated),
+    ...(suspension ? [FAILOVER_SUSPENSION_TEXTS[suspension] ?? suspension] : []),
+    `The app ${automatic ? 'pauses' : 'then pauses'} while its master is cut off. To opt out, run \`covey failover off ${app}\`.`,
+  ];
+  return [
+    `failover: ${automatic ? 'automatic' : 'manual'}${loss}`,
+    ...details.map((line) => `  ${sanitizeLine(line)}`),
+  ];
+}
+
+const isOrBecomesAutomatic = ({ automatic, suspension }: FailoverSettings): boolean =>
+  automatic || ['small-cluster', 'importing'].includes(suspension);
 
 function automaticLines({ afterMs, maxAgeMs, intervalMs }: FailoverSettings): string[] {
   const limit = intervalMs > 0 ? `, unless its replica is older than ${formatDuration(maxAgeMs)}` : '';
@@ -33,10 +55,11 @@ function costLines(app: string, { intervalMs, unreplicated }: FailoverSettings):
           `A failover loses the writes since the last replication, which runs every ${formatDuration(intervalMs)}.`,
         ]
       : []),
-    ...(unreplicated.length > 0
-      ? [`After a failover, the app runs WITHOUT the data in ${unreplicated.join(', ')}.`]
-      : []),
+    ...missingDataLines(unreplicated),
     FAILOVER_STOP_TEXT,
     `To opt out, run \`covey failover off ${app}\`.`,
   ];
 }
+
+const missingDataLines = (paths: readonly string[]): string[] =>
+  paths.length > 0 ? [`After a failover, the app runs WITHOUT the data in ${paths.join(', ')}.`] : [];

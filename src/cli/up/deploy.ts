@@ -9,18 +9,18 @@ import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { failoverLines } from '../apps/failover-text.ts';
+import { briefFailoverLines, failoverLines } from '../apps/failover-text.ts';
 import { type RehearsalFlags, rehearseAndConfirm } from '../apps/rehearsal.ts';
 import { FailedStartError } from '../containers/failed-start-hint.ts';
 import { type ConfirmationOptions, runOperationOnPeer, runWithConsent } from '../operate.ts';
-import { formatTitledList, print, printJson, sanitizeLine } from '../output.ts';
+import { formatTitledList, print, printJson, printWrapped, sanitizeLine } from '../output.ts';
 import { planLines } from '../progress-text.ts';
 import { askYesOrNo, terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
 import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
-import { alignedSection, summaryLines } from './summary-text.ts';
+import { type SummaryTextOptions, summaryLines } from './summary-text.ts';
 
 export interface UpOperationFlags extends ConfirmationOptions, RehearsalFlags {
   wait?: boolean;
@@ -166,6 +166,8 @@ interface ReviewContext extends Pick<UpDeployOptions, 'stored'> {
   isAdoption: boolean;
 }
 
+type SummaryContext = ReviewContext & Pick<SummaryTextOptions, 'isBrief'>;
+
 const dataRisksOfPlan = (plan: Plan, stored: SettingsReply): string[] =>
   dataRisksOf({ warnings: readWarnings(plan), paths: plan.summary?.paths }, stored);
 
@@ -191,7 +193,8 @@ async function reviewPlan(
     session.shownWarnings.push(
       ...dataLossWarningsOf(readWarnings(planned.plan)).map((warning) => ({ app, ...warning })),
     );
-  printPlanned(session, reviewed, { stored, isAdoption, hasSteps: isPlanOnly });
+  const isBrief = !isPlanOnly && !session.verbose;
+  printPlanned(session, reviewed, { stored, isAdoption, isBrief, hasSteps: isPlanOnly });
   if (isPlanOnly || yes) return !isPlanOnly;
   const riskList = [
     ...(stops ? [`This deploy stops ${app}.`] : []),
@@ -218,7 +221,7 @@ async function reviewPlan(
 export function printPlanned(
   session: CliSession,
   { plan, warnings }: PlannedUp,
-  { hasSteps, ...context }: ReviewContext & { hasSteps: boolean },
+  { hasSteps, ...context }: SummaryContext & { hasSteps: boolean },
 ): void {
   if (session.json) {
     printJson({ plan });
@@ -235,7 +238,7 @@ export function printPlanned(
   const lines = hasSummary
     ? [...summary, ...warningLines, ...(changes.length > 0 ? ['', ...changes] : [])]
     : [...changes, ...warningLines];
-  print(`\n${lines.join('\n')}\n`);
+  printWrapped(`\n${lines.join('\n')}\n`);
 }
 
 export const nodesOfPlan = ({ summary }: Plan): { master: string; slave: string } => ({
@@ -243,21 +246,19 @@ export const nodesOfPlan = ({ summary }: Plan): { master: string; slave: string 
   slave: summary?.slave ?? '',
 });
 
-function planSummaryLines(plan: Plan, { stored, isAdoption }: ReviewContext): string[] {
+function planSummaryLines(plan: Plan, { stored, isAdoption, isBrief = false }: SummaryContext): string[] {
   const { app, summary } = plan;
   // A change of only the slave has no summary.
   if (!summary) return [`app: ${app}`];
   const { master, slave } = summary;
-  const nodes = [
-    [master, 'master: runs the app'],
-    slave === '' ? ['-', 'no slave: the data has no replica'] : [slave, 'slave: stores the replicas'],
-  ];
+  const slaveText = slave === '' ? 'no slave: the data has no replica' : `${slave} (slave)`;
+  const describeFailover = isBrief ? briefFailoverLines : failoverLines;
   const isNewVolume = (volume: string) => !isAdoption && !stored?.volumes.includes(volume);
   return [
     `app: ${app}`,
-    ...summaryLines(summary, { hasReplica: slave !== '', isNewVolume }),
-    ...alignedSection('nodes', nodes),
-    ...(summary.failover ? failoverLines(app, summary.failover) : []),
+    ...summaryLines(summary, { hasReplica: slave !== '', isNewVolume, isBrief }),
+    sanitizeLine(`nodes: ${master} (master), ${slaveText}`),
+    ...(summary.failover ? describeFailover(app, summary.failover) : []),
   ];
 }
 
@@ -271,7 +272,7 @@ export function printLocalWarnings(session: CliSession, app: string, warnings: r
   if (session.json) for (const warning of warnings) printJson(warningProgress(app, warning));
   else {
     const printer = createWarningPrinter(session.shownWarnings);
-    for (const line of printer.list(warnings.map((warning) => ({ app, ...warning })))) print(line);
+    for (const line of printer.list(warnings.map((warning) => ({ app, ...warning })))) printWrapped(line);
   }
 }
 

@@ -22,7 +22,7 @@ import { loadTemplate } from '../catalog/load-template.ts';
 import { loginLines, templateLines } from '../catalog/template-text.ts';
 import { readHiddenInput } from '../hidden-input.ts';
 import { assertCanConfirm } from '../operate.ts';
-import { printJson, printVerbatim, sanitizeLine, sanitizeText } from '../output.ts';
+import { printJson, printVerbatim, printWrapped, sanitizeLine, sanitizeText } from '../output.ts';
 import { askYesOrNo, type Prompt, terminalPrompt } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
@@ -107,7 +107,7 @@ function printTemplate(session: CliSession, template: TemplateReply, variables: 
     printJson({ template: { ...template, files: template.files.map(({ path }) => path) } });
     return;
   }
-  printNote(session, templateLines(template, variables).join('\n'));
+  printWrapped(templateLines(template, variables).join('\n'));
   for (const file of template.unstoredFiles) {
     const warning = `warning: If the app edits ${file}, the edit is lost when its container is replaced.`;
     printNote(session, sanitizeLine(warning));

@@ -1,3 +1,4 @@
+import type { DifferenceId } from '../../app/settings/differences.ts';
 import { sanitizeLine } from '../output.ts';
 
 /** The fields that a plan's summary and the summary of a local analysis have in common. */
@@ -7,7 +8,7 @@ export interface PrintableSummary {
   ports: readonly { service: string; published: string; target: string; protocol: string; reach: string }[];
   paths: readonly PrintablePath[];
   needs: readonly string[];
-  differences: readonly { message: string; fix: string }[];
+  differences: readonly { id: string; message: string; fix: string }[];
 }
 
 interface PrintablePath {
@@ -38,7 +39,17 @@ const PROTECTION: Readonly<Record<string, string>> = {
   undecided: 'needs `--data` or `--host-path`',
 };
 
+/** Short names for the differences that most apps have, and that put neither data nor privacy at risk. */
+const COMMON_DIFFERENCES: ReadonlyMap<string, string> = new Map<DifferenceId, string>([
+  ['project-name', 'other container names'],
+  ['proxied-requests', 'proxied requests'],
+  ['release-files', 'copied project files'],
+  ['log-rotation', 'rotated logs'],
+]);
+
 export interface SummaryTextOptions {
+  /** True to abridge the parts that most apps have in common. */
+  isBrief?: boolean;
   /** False if the app has no slave, so that its volumes have no replica. */
   hasReplica?: boolean;
   /** Returns false for a volume that keeps its data. By default, every volume is new. */
@@ -48,6 +59,8 @@ export interface SummaryTextOptions {
 /** Returns the sections of a summary: services, sites, ports, data, needs and differences. */
 export function summaryLines(summary: PrintableSummary, options: SummaryTextOptions = {}): string[] {
   const { services, sites, ports, paths, needs, differences } = summary;
+  const { isBrief = false } = options;
+  const portsOfSites = isBrief ? ports.filter((port) => sites.some((site) => replacesPort(site, port))) : [];
   return [
     ...alignedSection(
       'services',
@@ -55,18 +68,39 @@ export function summaryLines(summary: PrintableSummary, options: SummaryTextOpti
     ),
     ...alignedSection(
       'sites',
-      sites.map(({ url, service, port }) => [url, port === 0 ? service : `${service}:${port}`]),
+      sites.map((site) => [site.url, upstreamText(site, portsOfSites)]),
     ),
-    ...portLines(ports),
+    ...portLines(ports.filter((port) => !portsOfSites.includes(port))),
     ...alignedSection(
       'data',
       paths.flatMap((path) => pathRows(path, options)),
     ),
     ...needLines(needs),
-    ...alignedSection(
-      'differences from docker compose',
-      differences.map(({ message, fix }) => [`${message} ${fix}`]),
-    ),
+    ...alignedSection('differences from docker compose', differenceRows(differences, isBrief)),
+  ];
+}
+
+type PrintableSite = PrintableSummary['sites'][number];
+
+const replacesPort = (
+  site: PrintableSite,
+  { reach, service, target }: PrintableSummary['ports'][number],
+): boolean => reach === 'site' && service === site.service && target === `${site.port}`;
+
+function upstreamText(site: PrintableSite, ports: PrintableSummary['ports']): string {
+  const upstream = site.port === 0 ? site.service : `${site.service}:${site.port}`;
+  const replaced = ports
+    .filter((port) => replacesPort(site, port))
+    .flatMap(({ published }) => published || []);
+  return replaced.length === 0 ? upstream : `${upstream} (replaces port ${replaced.join(', ')})`;
+}
+
+function differenceRows(differences: PrintableSummary['differences'], isBrief: boolean): string[][] {
+  const common = isBrief ? differences.filter(({ id }) => COMMON_DIFFERENCES.has(id)) : [];
+  const names = common.map(({ id }) => COMMON_DIFFERENCES.get(id)).join(', ');
+  return [
+    ...differences.filter((each) => !common.includes(each)).map(({ message, fix }) => [`${message} ${fix}`]),
+    ...(common.length > 0 ? [[`As in most apps: ${names}. \`--plan\` has the details.`]] : []),
   ];
 }
 

@@ -1,12 +1,15 @@
 import { mkdir, mkdtemp, rm, symlink, truncate, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
+import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { NodesReply } from '../../../src/generated/covey/v1/NodesReply.ts';
 import type { Plan } from '../../../src/generated/covey/v1/Plan.ts';
 import type { SettingsReply } from '../../../src/generated/covey/v1/SettingsReply.ts';
 import type { UpRequest__Output as UpRequest } from '../../../src/generated/covey/v1/UpRequest.ts';
+import { shellQuote } from '../../../src/lib/shell-quote.ts';
+import { cliPath } from '../../support/built-package.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
@@ -93,7 +96,7 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
   const { stdout, stderr, requests } = await run(['up', dir, '--domain', 'shop.example.com', '--yes']);
   expect(stderr).toBe('');
   expect(stdout).toMatch(/\(2 files, \d+ B\)/);
-  expect(stdout).toContain('nodes:\n  node2  master: runs the app\n  node3  slave: stores the replicas\n');
+  expect(stdout).toContain('nodes: node2 (master), node3 (slave)\n');
   expect(stdout).toMatch(/\nhttps:\/\/shop\.example\.com$/);
   expect(stdout).not.toContain('made-up-value');
   expect(stdout).not.toContain('node2  build');
@@ -323,4 +326,84 @@ test('a project from git with proxy labels is refused if the peer is older, even
     requests: [{ planOnly: true }],
   });
   expect(await run(args, { plan })).toMatchObject({ exitCode: 0, requests: [{}, { planOnly: false }] });
+});
+
+test('the flags that an error suggests work when they are pasted into a shell', async () => {
+  const paths = ['~/notes', '/srv/my files', '/srv/$$price', '/sr*', `/srv/anna's "a"`];
+  const volumes = paths.map((path, index) => `${path}:/mount${index}`);
+  const dir = await createProject({
+    'compose.yaml': JSON.stringify({ services: { web: { image: 'x', volumes } } }),
+  });
+  const { stderr } = await run(['up', dir]);
+  const flags = stderr.match(/(?<=`)--data [^`]+/g) ?? [];
+  expect(flags, stderr).toHaveLength(paths.length);
+  const words = await execa('sh', ['-c', `printf '%s\\n' ${flags.join(' ')}`], { lines: true });
+  const pasted = await covey(['check', dir, '--up', ...words.stdout], env);
+  expect(pasted.exitCode, pasted.stderr).toBe(0);
+});
+
+test('a path whose `~` the shell has expanded selects the mount that is written with `~`', async () => {
+  const [notes, absolute] = [join(userInfo().homedir, 'notes'), join(userInfo().homedir, 'absolute')];
+  const dir = await createProject({
+    'compose.yaml': `services: { web: { image: x, volumes: ["~/notes:/a", "${absolute}:/b"] } }`,
+  });
+  const { requests } = await run(['up', dir, '--host-path', `${notes}/`, '--data', absolute, '--yes']);
+  expect(requests.at(-1)?.paths).toMatchObject([
+    { path: absolute, use: 'data' },
+    { path: '~/notes', use: 'host' },
+  ]);
+});
+
+const difference = (id: string) => ({ id, message: `About ${id}.`, fix: 'Fix it.' });
+const TYPICAL_PLAN: Plan = {
+  ...PLAN,
+  summary: {
+    ...PLAN.summary,
+    services: [{ name: 'web', image: 'shop:1' }],
+    ports: [{ service: 'web', published: '8080', target: '80', protocol: 'tcp', reach: 'site' }],
+    paths: [{ path: '/srv/a', mounts: ['web:/a'], protection: 'host', unprotected: true }],
+    differences: ['shared-network', 'proxied-requests', 'log-rotation'].map(difference),
+    failover: {
+      automatic: true,
+      rebuild: true,
+      afterMs: 30_000,
+      intervalMs: 30_000,
+      maxAgeMs: 600_000,
+      unreplicated: ['/srv/a'],
+    },
+  },
+};
+
+test('the first summary abridges what most apps have in common, and keeps the risks', async () => {
+  const { stdout } = await run(['up', await createProject(FILES), '--yes'], { plan: TYPICAL_PLAN });
+  expect(stdout.split('\n\n')[1]).toBe(`app: shop
+services:
+  web  shop:1
+sites:
+  https://shop.example.com  web:80 (replaces port 8080)
+data:
+  /srv/a  web:/a  NOT PROTECTED, stays on the node
+differences from docker compose:
+  About shared-network. Fix it.
+  As in most apps: proxied requests, rotated logs. \`--plan\` has the details.
+nodes: node2 (master), node3 (slave)
+failover: automatic, loses the writes since the last replication (every 30 s)
+  After a failover, the app runs WITHOUT the data in /srv/a.
+  The app pauses while its master is cut off. To opt out, run \`covey failover off shop\`.`);
+});
+
+test.each(['--plan', '--verbose'])('the summary is complete with %s', async (flag) => {
+  const { stdout } = await run(['up', await createProject(FILES), '--yes', flag], { plan: TYPICAL_PLAN });
+  expect(stdout).toMatch(/the site replaces it.*About log-rotation.*The slave starts the app/s);
+});
+
+test('on a terminal, the summary breaks its lines between words', async () => {
+  const command = [process.execPath, cliPath, 'check', await createProject(FILES), '--up'].map(shellQuote);
+  const { stdout } = await execa('script', ['-qec', `stty cols 60; ${command.join(' ')}`, '/dev/null'], {
+    env,
+    extendEnv: false,
+    stdin: 'ignore',
+  });
+  expect(stdout).toContain('differences from docker compose');
+  expect(stdout.split('\r\n').filter((line) => line.length > 60)).toEqual([]);
 });

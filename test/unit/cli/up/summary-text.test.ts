@@ -15,7 +15,7 @@ const summary: PrintableSummary = {
     { path: '/srv/media', mounts: ['web:/media', 'db:/media'], protection: 'host', unprotected: true },
   ],
   needs: ['the path /srv/media'],
-  differences: [{ message: 'Logs are rotated.', fix: 'To retain more, set `logging`.' }],
+  differences: [{ id: 'log-rotation', message: 'Logs are rotated.', fix: 'To retain more, set `logging`.' }],
 };
 
 it('the summary aligns its columns and marks unprotected data', () => {
