@@ -14,13 +14,13 @@ const { signal } = new AbortController();
 const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
 const SERVICES = ['task', 'web'];
 
-/** Returns a stopped release in which `web` waits for `task`, which always fails. */
-async function stoppedRelease() {
+/** Returns a stopped release in which `web` waits for `task`, which always fails or is unhealthy. */
+async function stoppedRelease(condition = 'service_completed_successfully') {
   const directory = await mkdtemp(join(tmpdir(), 'covey-undo-failed-task-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const services = {
     task: {},
-    web: { depends_on: { task: { condition: 'service_completed_successfully' } } },
+    web: { depends_on: { task: { condition } } },
   };
   const model = pinModel({ name: 'shop', services }, { images: {}, logLimits: undefined });
   await writePinnedModel(directory, 'shop', model);
@@ -32,7 +32,9 @@ async function stoppedRelease() {
     stoppingContainers: async () => [],
     logs: async () => '',
     startContainer: async (id: 'task' | 'web') => {
-      const outcome = id === 'task' ? { exitCode: 1 } : { state: 'running' };
+      const failure =
+        condition === 'service_healthy' ? { state: 'running', health: 'unhealthy' } : { exitCode: 1 };
+      const outcome = id === 'task' ? failure : { state: 'running' };
       Object.assign(containers[id], { startedAt: new Date() }, outcome);
     },
   };
@@ -56,6 +58,16 @@ it.each([
   const { deps, release, web } = await stoppedRelease();
   const action = { kind: 'stop', ...release, images: {}, running: true, ...fields } as const;
   await stopStep.undo?.(deps, action, undefined, options);
+  expect(web.state).toBe('running');
+});
+
+it.each([
+  ['a deploy', {}],
+  ['a partial deploy', { partial: { services: SERVICES, restarts: SERVICES, next: '/deploy/next' } }],
+])('the undo of %s does not wait for a dependency that was unhealthy before', async (_, fields) => {
+  const { deps, release, web } = await stoppedRelease('service_healthy');
+  const action = { kind: 'stop', ...release, images: {}, running: true, ...fields } as const;
+  await stopStep.undo?.(deps, action, { faults: { unhealthy: ['task'], down: [] } }, options);
   expect(web.state).toBe('running');
 });
 

@@ -51,3 +51,10 @@ it.each([
     causeMs: step.ms,
   });
 });
+
+it('names the undo if it took longer than any step', () => {
+  expect(describeWait(9_000, [held('health', 1_000)], 8_000)).toMatchObject({
+    reason: 'undo',
+    causeMs: 8_000,
+  });
+});

@@ -1,0 +1,114 @@
+// The undo of a partial deploy on a real store. A service exits if its volume has the row `broken`.
+
+import { readFile, writeFile } from 'node:fs/promises';
+import { beforeEach, expect, it } from 'vitest';
+import { stopStep } from '../../../src/engine/actions/containers.ts';
+import { selectExpiredLabeledSnapshots } from '../../../src/volumes/labeled-retention.ts';
+import { pathOutsideStore, store, useStore } from '../../support/store-fixture.ts';
+import { container } from '../../unit/peer/reconcile/loop-fixture.ts';
+
+useStore();
+
+const options = {
+  signal: new AbortController().signal,
+  report: () => undefined,
+  mandate: { app: 'shop', fence: 1, operation: 'o' },
+};
+const SERVICES = ['kept', 'replaced'];
+const HELD = { reachable: ['kept'], buffering: [], spared: [] };
+let snapshots: Record<string, string>;
+
+const write = (volume: string, text: string) => writeFile(`${store.volumePath(volume)}/row`, text);
+const read = (volume: string) => readFile(`${store.volumePath(volume)}/row`, 'utf8');
+const rows = () => Promise.all(SERVICES.map(read));
+
+beforeEach(async () => {
+  for (const volume of SERVICES) {
+    await store.create(volume);
+    await write(volume, 'before');
+  }
+  snapshots = await store.snapshotSet(SERVICES);
+  await write('kept', 'confirmed');
+  await write('replaced', 'broken');
+});
+
+/** @param others containers of other projects */
+async function undo(keptData: object | undefined, others: object[] = []) {
+  const folder = pathOutsideStore('release');
+  const own = SERVICES.map((id) =>
+    container(`shop-${id}-1`, 'shop', {
+      id,
+      service: id,
+      workingDir: folder,
+      state: id === 'kept' ? 'running' : 'exited',
+      startedAt: new Date(0),
+      mounts: [{ name: id, volume: true, writable: true, source: store.volumePath(id) }],
+    }),
+  );
+  const stopped: string[] = [];
+  const update = (id: string, state: object) => Object.assign(own[SERVICES.indexOf(id)], state);
+  const engine = {
+    containers: async ({ project, volume }) =>
+      volume ? [] : structuredClone([...own, ...(project ? [] : others)]),
+    stoppingContainers: async () => [],
+    logs: async () => '',
+    stopContainer: async (id: string) => stopped.push(update(id, { state: 'exited' }).id),
+    startContainer: async (id: string) =>
+      update(id, (await read(id)) === 'broken' ? { exitCode: 1 } : { state: 'running', exitCode: 0 }),
+  };
+  const compose = { up: async () => undefined, withSecrets: (_dir, _project, work) => work() };
+  const deps = { engine, compose, store, health: { timeout: 10_000, steady: 0 } };
+  const partial = {
+    services: ['replaced'],
+    restarts: SERVICES,
+    next: '/next',
+    data: { snapshots, keptData },
+  };
+  const action = { kind: 'stop', folder, project: 'shop', images: {}, running: true, partial };
+  const remarks = (await stopStep.undo(deps, action, undefined, options)).join('\n');
+  return { remarks, stopped, states: own.map(({ state }) => state) };
+}
+
+it('restores all volumes together, and names the snapshots with the later writes', async () => {
+  const { remarks, states } = await undo(HELD);
+  expect([await rows(), states]).toEqual([
+    ['before', 'before'],
+    ['running', 'running'],
+  ]);
+  const [saved = ''] = /kept@\S+@\+undone/.exec(remarks) ?? [];
+  expect(await readFile(`${store.snapshotPath(saved)}/row`, 'utf8')).toBe('confirmed');
+});
+
+it('leaves the services that work alone if no requests are held', async () => {
+  const { stopped } = await undo(undefined);
+  expect([await rows(), stopped]).toEqual([['confirmed', 'before'], ['replaced']]);
+});
+
+it('finishes a restore that was interrupted between two volumes', async () => {
+  await store.restore('replaced', snapshots.replaced, { keep: false });
+  expect((await undo(HELD)).remarks).toContain('interrupted');
+  expect(await rows()).toEqual(['before', 'before']);
+});
+
+it('discards no later write if it is repeated', async () => {
+  await undo(HELD);
+  await write('kept', 'later');
+  await undo(HELD);
+  expect(await rows()).toEqual(['later', 'before']);
+});
+
+it('restores nothing while a container of another project writes to a volume', async () => {
+  const mounts = [{ writable: true, source: store.volumePath('kept') }];
+  const { remarks, stopped } = await undo(HELD, [container('importer', 'other', { mounts })]);
+  expect([await rows(), stopped]).toEqual([['confirmed', 'broken'], []]);
+  expect(remarks).toContain('could not make the previous release work');
+});
+
+it('retains the snapshots that it names for two weeks', async () => {
+  await write('replaced', 'migrated');
+  const name = `${snapshots.kept}@+before-deploy`;
+  expect((await undo(HELD)).remarks).toContain(name);
+  const all = await store.snapshots('kept');
+  const expiredAfter = (days: number) => selectExpiredLabeledSnapshots(all, Date.now() + days * 86_400_000);
+  expect([expiredAfter(13), expiredAfter(15)]).toEqual([[], [name]]);
+});
