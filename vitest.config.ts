@@ -98,6 +98,7 @@ const LONG = [
   'docker/service-dns',
   'engine/actions/databases',
   'engine/actions/health',
+  'engine/fixed-addresses',
   'engine/pull-policy',
   'engine/stop-undone',
   'git/git-lfs',

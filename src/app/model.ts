@@ -11,6 +11,8 @@ export interface AppModel {
    * and lets the app's services call the app's own sites.
    */
   managesTraffic: boolean;
+  /** covey creates the app's networks, and a service keeps its address on them. */
+  hasFixedAddresses: boolean;
   /** covey looks for data that would be lost: replaced files, earlier snapshots and missing host paths. */
   inspectsData: boolean;
   /**
@@ -34,6 +36,7 @@ export function appModelOf({ settings }: { readonly settings?: object | null | u
   return {
     usesSnapshotSets: isSet,
     managesTraffic: isSet,
+    hasFixedAddresses: isSet,
     inspectsData: isSet,
     isPlacedByCovey: isSet,
     adaptsProject: isSet,

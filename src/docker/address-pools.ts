@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { BlockList, isIPv4 } from 'node:net';
 
 /** A range from which Docker allocates subnets with the prefix length `Size`. */
@@ -34,13 +35,52 @@ export function countFreeSubnets(
     // Several smaller subnets may share one of the pool's.
     const blocks = new Map<number, number>();
     for (const subnet of taken.filter((each) => pool.check(each.address))) {
-      const first = subnet.address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0);
+      const first = addressToNumber(subnet.address);
       blocks.set(Math.floor(first / 2 ** (32 - size)), 2 ** Math.max(0, size - subnet.prefix));
     }
     free += Math.max(0, 2 ** (size - prefix) - [...blocks.values()].reduce((sum, each) => sum + each, 0));
   }
   return free;
 }
+
+/**
+ * Divides an IPv4 subnet into halves. Docker assigns addresses from the `dynamicRange` only, so it never
+ * gives away the fixed address of a stopped container.
+ */
+export function splitSubnet(subnet: string): { gateway: string; dynamicRange: string; fixedRange: string } {
+  const { address, prefix } = parseSubnet(subnet);
+  const first = addressToNumber(address);
+  return {
+    gateway: numberToAddress(first + 1),
+    dynamicRange: `${address}/${prefix + 1}`,
+    fixedRange: `${numberToAddress(first + 2 ** (31 - prefix))}/${prefix + 1}`,
+  };
+}
+
+/**
+ * Returns an address of a fixed range that is not `taken`, or undefined if there is none. The search starts
+ * at a hash of the service's name, so the result rarely depends on the other services.
+ */
+export function findFreeAddress(
+  range: string,
+  service: string,
+  taken: readonly string[],
+): string | undefined {
+  const { address, prefix } = parseSubnet(range);
+  const count = 2 ** (32 - prefix) - 1; // The last address is the subnet's broadcast address.
+  const start = createHash('sha256').update(service).digest().readUInt32BE();
+  for (let offset = 0; offset < count; offset++) {
+    const candidate = numberToAddress(addressToNumber(address) + ((start + offset) % count));
+    if (!taken.includes(candidate)) return candidate;
+  }
+  return undefined;
+}
+
+const addressToNumber = (address: string): number =>
+  address.split('.').reduce((sum, byte) => sum * 256 + Number(byte), 0);
+
+const numberToAddress = (value: number): string =>
+  [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join('.');
 
 function parseSubnet(subnet: string): { address: string; prefix: number } {
   const [address = '', prefix] = subnet.split('/');

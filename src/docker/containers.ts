@@ -6,6 +6,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
+import { isHidingLink } from './addresses/hidden-names.ts';
 import { DEPENDS_ON_LABEL, IMAGE_LABEL, PRE_STOP_LABEL } from './compose/pinned.ts';
 import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/timeouts.ts';
 import { runsDatabaseServer } from './database-command.ts';
@@ -24,6 +25,14 @@ export const TEMPORARY_LABEL = 'covey.temporary';
 interface Member {
   role: 'leader' | 'replica';
   lag: number;
+}
+
+/** A container's settings on one network. They remain while it is stopped. */
+interface ContainerEndpoint {
+  /** The IPv4 address that it gets at each start. Undefined if Docker selects one. */
+  fixedAddress: string | undefined;
+  aliases: readonly string[];
+  links: readonly string[];
 }
 
 export interface Container {
@@ -67,6 +76,8 @@ export interface Container {
   hostNetwork: boolean;
   /** The file name in the first word of its command. Absent if it has only an entrypoint. */
   program?: string;
+  /** Network -> its settings, for each network that the container joins when it starts. */
+  endpoints: Record<string, ContainerEndpoint>;
   /** The TCP ports that the image or the service exposes. Absent if its command or variables change them. */
   exposedPorts?: readonly number[] | undefined;
   /** Present if it exposes a port, and its command looks like that of a database server. */
@@ -152,6 +163,10 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
   const oneOff = labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
   const mountTargets = (info.Mounts ?? []).map(({ Destination }) => Destination);
   const isDatabase = info.Config.ExposedPorts && runsDatabaseServer(info.Config, mountTargets);
+  const endpoints = endpointsOf(info);
+  const declaredLinks = Object.values(endpoints).flatMap(({ links }) =>
+    links.some(isHidingLink) ? [] : links,
+  );
   return {
     id: info.Id,
     name: info.Name.replace(/^\//, ''),
@@ -173,13 +188,12 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     networks: Object.fromEntries(joined.map(([name, { IPAddress }]) => [name, IPAddress])),
     hostNetwork: info.HostConfig.NetworkMode === 'host',
     ...(info.Config.Cmd?.[0] && { program: posix.basename(info.Config.Cmd[0]) }),
+    endpoints,
     exposedPorts: exposedPortsOf(info.Config),
     ...(isDatabase && { runsDatabaseServer: true }),
     ...databaseFieldsOf(info),
     aliases: Object.fromEntries(joined.map(([name, network]) => [name, aliasesIn(network)])),
-    links: [
-      ...new Set(Object.values(info.NetworkSettings.Networks ?? {}).flatMap(({ Links }) => Links ?? [])),
-    ],
+    links: [...new Set(declaredLinks)],
     // Docker reports the year 1 for "never".
     startedAt: started.getTime() > 0 ? started : new Date(0),
     ...(info.State.Status === 'exited' && { exitedAt: new Date(info.State.FinishedAt) }),
@@ -200,6 +214,16 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
         name: Name,
       })),
   };
+}
+
+function endpointsOf({ NetworkSettings }: Docker.ContainerInspectInfo): Container['endpoints'] {
+  const entries = Object.entries(NetworkSettings.Networks ?? {}).map(
+    ([name, { IPAMConfig, Aliases, Links }]) => [
+      name,
+      { fixedAddress: IPAMConfig?.IPv4Address || undefined, aliases: Aliases ?? [], links: Links ?? [] },
+    ],
+  );
+  return Object.fromEntries(entries);
 }
 
 /** The options and variables with which database servers select another port. */

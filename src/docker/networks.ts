@@ -1,8 +1,11 @@
+import { isIPv4 } from 'node:net';
 import type Docker from 'dockerode';
 import { CLUSTER_NETWORK } from '../access/people.ts';
-import { asCoveyError } from '../lib/errors.ts';
+import { MINUTE_MS } from '../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { retry } from '../lib/retry.ts';
-import { countFreeSubnets } from './address-pools.ts';
+import { countFreeSubnets, splitSubnet } from './address-pools.ts';
+import { NETWORK_DEFINITION_LABEL, type PlainNetwork } from './compose/plain-networks.ts';
 import {
   type DockerCallOptions,
   fetchDockerInfo,
@@ -41,6 +44,15 @@ interface EndpointNames {
   links?: readonly string[];
 }
 
+/** An existing network of a compose project. */
+export interface ProjectNetwork {
+  name: string;
+  /** The value of `NETWORK_DEFINITION_LABEL`. Undefined unless covey has created it as a `PlainNetwork`. */
+  definition: string | undefined;
+  /** The addresses that covey assigns, as `ADDRESS/PREFIX`. Undefined if it assigns none. */
+  fixedRange: string | undefined;
+}
+
 /** Docker API calls on networks and published ports. Errors: as `Engine`. */
 export interface NetworkApi {
   networks(options?: DockerCallOptions): Promise<string[]>;
@@ -61,12 +73,22 @@ export interface NetworkApi {
   /** Creates a bridge network, unless the network exists. Fails if no subnet is free. */
   createNetwork(name: string, options: DockerCallOptions & BridgeOptions): Promise<void>;
   /**
-   * If the host's MTU is below Docker's default, creates the missing bridge networks with that MTU.
-   * Otherwise does nothing.
+   * Creates the missing networks with the host's MTU, if that is below Docker's default. With
+   * `hasFixedRange`, it creates them in any case, and reserves half of each subnet for fixed addresses.
    */
-  createLowMtuNetworks(
-    networks: readonly { name: string; labels: Record<string, string> }[],
-    options?: DockerCallOptions,
+  createPlainNetworks(
+    networks: readonly PlainNetwork[],
+    options: DockerCallOptions & { hasFixedRange: boolean },
+  ): Promise<void>;
+  projectNetworks(project: string, options?: DockerCallOptions): Promise<ProjectNetwork[]>;
+  /**
+   * Changes the settings of a stopped container on one of its networks. Docker can only detach and attach
+   * it, so the call cannot be aborted, and a failure may leave the container without that network.
+   */
+  updateEndpoint(
+    network: string,
+    container: string,
+    changes: { fixedAddress?: string; links?: readonly string[] },
   ): Promise<void>;
   /** Returns the host's address on a bridge network, or undefined if there is no such network. */
   gateway(network: string, options?: DockerCallOptions): Promise<string | undefined>;
@@ -99,6 +121,12 @@ const IN_USE_STATUS = 403;
 /** A probe takes a fraction of a second per network, so an older one has been left behind. */
 const STALE_PROBE_SECONDS = 60;
 
+/** How long the subnet of a probe is assumed to overlap no route of the host. */
+const PROBED_SUBNET_LIFETIME_MS = 10 * MINUTE_MS;
+
+/** Another program may create a network with a subnet between its probe and its use. */
+const MAX_SUBNET_ATTEMPTS = 5;
+
 /** install.sh gives the cluster's network the MTU of the host's default route. */
 const hostMtuOf = (networks: readonly Docker.NetworkInspectInfo[]): string | undefined =>
   networks.find(({ Name }) => Name === CLUSTER_NETWORK)?.Options?.[MTU_OPTION];
@@ -122,6 +150,9 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       [409],
     );
 
+  /** The subnets that Docker selected in the last probe, and that `createWithFixedRange` has not tried. */
+  let probed = { subnets: [] as string[], at: 0 };
+
   const probe: NetworkApi['networkProblem'] = async (specs, options) => {
     const earlierProbes = await list({ label: [PROBE_LABEL] }, options);
     for (const { Id, Name, Created } of earlierProbes)
@@ -143,6 +174,9 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
         );
         created.push({ id, name });
       }
+      const selected = created.filter((_, index) => !specs[index]?.subnets).map(({ id }) => id);
+      const subnets = selected.length === 0 ? [] : subnetsOf(await list({ id: selected }, options));
+      probed = { subnets: subnets.filter((each) => isIPv4(each.replace(/\/.*/, ''))), at: performance.now() };
       return undefined;
     } catch (thrown) {
       options?.signal?.throwIfAborted();
@@ -156,18 +190,59 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
   };
   let lastProbe: Promise<unknown> = Promise.resolve();
 
+  /** Runs `work` while no other probe runs. Two probes of one subnet would fail each other. */
+  function withoutOtherProbes<T>(work: () => Promise<T>): Promise<T> {
+    const result = lastProbe.then(work, work);
+    lastProbe = result;
+    return result;
+  }
+
+  /** Docker accepts fixed addresses only in a subnet that was requested, so a probe selects one first. */
+  async function createWithFixedRange(network: Docker.NetworkCreateOptions, options: DockerCallOptions) {
+    for (let attempt = 1; ; attempt++) {
+      const hasSubnet =
+        probed.subnets.length > 0 && performance.now() - probed.at < PROBED_SUBNET_LIFETIME_MS;
+      const problem = attempt === 1 && hasSubnet ? undefined : await probe([{}], options);
+      const subnet = probed.subnets.shift();
+      if (problem !== undefined || subnet === undefined)
+        throw new CoveyError(
+          'failed',
+          `Cannot create network ${network.Name}: ${problem ?? 'Docker assigns no IPv4 subnet.'}`,
+          {
+            hint: 'Run `covey node doctor`, which checks the address pools of Docker.',
+          },
+        );
+      const { gateway, dynamicRange } = splitSubnet(subnet);
+      const Config = [{ Subnet: subnet, IPRange: dynamicRange, Gateway: gateway }];
+      try {
+        return await createBridge({ ...network, IPAM: { Driver: 'default', Config } }, options);
+      } catch (thrown) {
+        const isTaken = /overlap|already in use/i.test(asCoveyError(thrown).message);
+        if (!isTaken || attempt === MAX_SUBNET_ATTEMPTS) throw thrown;
+      }
+    }
+  }
+
+  const disconnect: NetworkApi['disconnect'] = async (network, container, options) => {
+    const leave = (abortSignal: AbortSignal) =>
+      docker.getNetwork(network).disconnect({ Container: container, Force: true, abortSignal } as object);
+    await ignoreDockerStatus(
+      call(`disconnect container ${container} from network ${network}`, options, leave),
+    );
+  };
+
+  const connect = (network: string, container: string, EndpointConfig: object, options?: DockerCallOptions) =>
+    call(`connect container ${container} to network ${network}`, options, (abortSignal) =>
+      // The library's types have no signal here, but it accepts one.
+      docker.getNetwork(network).connect({ Container: container, EndpointConfig, abortSignal } as object),
+    );
+
   return {
     networks: async (options) => (await list({}, options)).map(({ Name }) => Name),
 
     bridgeNetworks: async (options) => (await list({ driver: ['bridge'] }, options)).map(({ Name }) => Name),
 
-    networkProblem(specs, options) {
-      // Two probes of one subnet would fail each other.
-      const run = () => probe(specs, options);
-      const result = lastProbe.then(run, run);
-      lastProbe = result;
-      return result;
-    },
+    networkProblem: (specs, options) => withoutOtherProbes(() => probe(specs, options)),
 
     async freeSubnets(options) {
       const { DefaultAddressPools: pools } = await call('report its address pools', options, (abortSignal) =>
@@ -209,14 +284,46 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       await retry(create, { intervalMs: 200, timeoutMs: 2_000 }, options.signal);
     },
 
-    async createLowMtuNetworks(networks, options) {
+    async createPlainNetworks(networks, { hasFixedRange, ...options }) {
       if (networks.length === 0) return;
       const existing = await list({}, options);
       const mtu = hostMtuOf(existing);
-      if (mtu === undefined || Number(mtu) >= DOCKER_DEFAULT_MTU) return;
-      for (const { name, labels } of networks)
-        if (!existing.some(({ Name }) => Name === name))
-          await createBridge({ Name: name, Labels: labels, Options: { [MTU_OPTION]: mtu } }, options);
+      const hasLowMtu = mtu !== undefined && Number(mtu) < DOCKER_DEFAULT_MTU;
+      for (const { name, labels, driverOptions, isInternal, isAttachable, hasIpv6 } of networks) {
+        if (existing.some(({ Name }) => Name === name)) continue;
+        const network = {
+          Name: name,
+          Labels: labels,
+          Options: { ...(hasLowMtu && { [MTU_OPTION]: mtu }), ...driverOptions },
+          Internal: isInternal,
+          Attachable: isAttachable,
+          EnableIPv6: hasIpv6,
+        };
+        if (hasFixedRange) await withoutOtherProbes(() => createWithFixedRange(network, options));
+        else if (hasLowMtu) await createBridge(network, options);
+      }
+    },
+
+    async projectNetworks(project, options) {
+      const networks = await list({ label: [`com.docker.compose.project=${project}`] }, options);
+      return networks.map(({ Name, Labels, IPAM }) => {
+        const definition = Labels?.[NETWORK_DEFINITION_LABEL];
+        const subnet = IPAM?.Config?.find(({ IPRange }) => IPRange)?.Subnet;
+        return { name: Name, definition, fixedRange: definition && subnet && splitSubnet(subnet).fixedRange };
+      });
+    },
+
+    async updateEndpoint(network, container, { fixedAddress, links }) {
+      const { NetworkSettings } = await call(`inspect container ${container}`, undefined, (abortSignal) =>
+        docker.getContainer(container).inspect({ abortSignal }),
+      );
+      const current = NetworkSettings.Networks[network];
+      await disconnect(network, container);
+      await connect(network, container, {
+        ...current,
+        ...(links && { Links: links }),
+        ...(fixedAddress && { IPAMConfig: { ...current?.IPAMConfig, IPv4Address: fixedAddress } }),
+      });
     },
 
     gateway: async (network, options) => {
@@ -232,21 +339,10 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
         ...(aliases && { Aliases: [...aliases] }),
         ...(links && { Links: [...links] }),
       };
-      // The library's types have no signal here, but it accepts one.
-      const join = (abortSignal: AbortSignal) =>
-        docker.getNetwork(network).connect({ Container: container, EndpointConfig, abortSignal } as object);
-      await ignoreDockerStatus(call(`connect container ${container} to network ${network}`, options, join), [
-        IN_USE_STATUS,
-      ]);
+      await ignoreDockerStatus(connect(network, container, EndpointConfig, options), [IN_USE_STATUS]);
     },
 
-    async disconnect(network, container, options) {
-      const leave = (abortSignal: AbortSignal) =>
-        docker.getNetwork(network).disconnect({ Container: container, Force: true, abortSignal } as object);
-      await ignoreDockerStatus(
-        call(`disconnect container ${container} from network ${network}`, options, leave),
-      );
-    },
+    disconnect,
 
     isInSwarm: (options) =>
       call('report its swarm state', options, async (abortSignal) => {

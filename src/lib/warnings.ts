@@ -156,6 +156,7 @@ export const WARNING_REASONS = {
     'step-failed',
     'step-postponed',
     'hook-failed',
+    'address-changed',
     'undo-note',
     'unclassified',
   ],

@@ -89,6 +89,16 @@ export function proxyNetworkChangeOf(
   return isJoined(next) ? 'joins' : 'leaves';
 }
 
+/** Returns network name -> the settings of a service on it, without the network that covey adds for a route. */
+export function networkAttachmentsOf(model: ProjectModel, name: string): Record<string, unknown> {
+  const service = model.services[name] ?? {};
+  const proxyNetwork = proxyNetworkKeyOf(model, service);
+  const entries = Object.entries(service.networks ?? {})
+    .filter(([key]) => key !== proxyNetwork)
+    .map(([key, attachment]) => [model.networks?.[key]?.name ?? key, attachment]);
+  return Object.fromEntries(entries);
+}
+
 /** Returns everything in the model that defines a service's containers, by key of the compose file. */
 function definitionOf({ model, dir }: ReleaseModel, name: string): Record<string, unknown> {
   const service = model.services[name] ?? {};
@@ -106,14 +116,10 @@ function definitionOf({ model, dir }: ReleaseModel, name: string): Record<string
       reference,
       definition: { ...definition, file: relative(definition?.file) },
     }));
-  const proxyNetwork = proxyNetworkKeyOf(model, service);
-  const networks = Object.entries(service.networks ?? {})
-    .filter(([key]) => key !== proxyNetwork)
-    .map(([key, attachment]) => [model.networks?.[key]?.name ?? key, attachment]);
   return {
     ...Object.fromEntries(Object.entries(service).filter(([key]) => isRelevant(key))),
     volumes,
-    networks: Object.fromEntries(networks),
+    networks: networkAttachmentsOf(model, name),
     secrets: sourcesOf('secrets'),
     configs: sourcesOf('configs'),
   };

@@ -27,7 +27,7 @@ const comparedServiceSchema = serviceChangeSchema.extend({
   canCreateEarly: z.boolean(),
   /** Whether two of its containers could run side by side. */
   canRunTwice: z.boolean(),
-  /** Whether it resolves the names of other services only when it loads its configuration. */
+  /** Whether it is kept and calls a changed server by name, which rules out a new address for that server. */
   cachesAddresses: z.boolean(),
   /** Whether it uses the host's network, or one on which another project can call it. For version 0.4.0. */
   isOnSharedNetwork: z.boolean(),

@@ -11,6 +11,7 @@ import { explainKilledBuild } from '../../lib/out-of-memory.ts';
 import type { Container } from '../containers.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
+import type { NetworkApi } from '../networks.ts';
 import { type OfflineProject, offlineProjectOf } from '../offline/model.ts';
 import { previewNetworkOwner, withPreviewNetwork } from '../preview/network.ts';
 import { withContainerLinks } from '../scoped-names.ts';
@@ -39,7 +40,7 @@ import {
   pinModel,
   tenantOfPinnedModel,
 } from './pinned.ts';
-import { type PlainNetwork, plainNetworksOf } from './plain-networks.ts';
+import { plainNetworksOf } from './plain-networks.ts';
 import { openPlainRelease } from './plain-release.ts';
 import { readPreviewMarker } from './preview.ts';
 import { runCompose } from './program.ts';
@@ -51,7 +52,7 @@ import {
   writePinnedModel,
 } from './release-files.ts';
 import { requiredSecretFiles, withSecretsAsFiles } from './release-secrets.ts';
-import { readReleaseSettings } from './release-settings.ts';
+import { readReleaseModel, readReleaseSettings } from './release-settings.ts';
 import type { SecretFiles } from './secret-files.ts';
 import { withRedactedMessage } from './settings/redact.ts';
 import { type LocalSource, openReleaseWithSettings, withoutSummary } from './settings/releases.ts';
@@ -79,7 +80,7 @@ export interface ComposeSettings {
     signal: AbortSignal | undefined,
   ) => Promise<void>;
   /** May create networks of a release before compose does. */
-  createNetworks?: (networks: readonly PlainNetwork[], signal: AbortSignal | undefined) => Promise<void>;
+  createNetworks?: NetworkApi['createPlainNetworks'];
   /**
    * If absent, external secrets are left to compose, which fails to start services that use them.
    */
@@ -389,7 +390,11 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     if (offline) await settings.prepareOffline?.(project, offline, signal);
     const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
     if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
-    await settings.createNetworks?.(plainNetworksOf(model, project), signal);
+    const { hasFixedAddresses } = await readReleaseModel(dir);
+    await settings.createNetworks?.(plainNetworksOf(model, project), {
+      hasFixedRange: hasFixedAddresses,
+      signal,
+    });
     return startTimeoutMs(model);
   }
 

@@ -40,10 +40,6 @@ export function startConditionsOf(model: unknown): Map<string, StartCondition[]>
   return new Map(entries);
 }
 
-/** Returns whether any service waits for the health check of another one. */
-export const awaitsHealthChecks = (model: unknown): boolean =>
-  [...startConditionsOf(model).values()].flat().some(({ condition }) => condition === 'service_healthy');
-
 /** Returns the services for which Compose runs hooks, or may copy secrets or configs, at the start. */
 export function servicesWithStartActions(model: unknown): string[] {
   return Object.entries(modelSchema.safeParse(model).data?.services ?? {})

@@ -173,8 +173,9 @@ async function startAllServices(
   await removeDroppedServices(deps, release, signal);
   const options = { signal, onLine: createLineReporter(report) };
   const { only, ...allServices } = release;
-  if (only || isFailover) await startRelease(deps, allServices, { ...options, noStart: true });
-  if (!isFailover) return startRelease(deps, release, options);
+  if (only || isFailover)
+    await startRelease(deps, allServices, { ...options, noStart: true, isNewRelease: !isFailover });
+  if (!isFailover) return startRelease(deps, release, { ...options, isNewRelease: !only });
   const isWaiting = ({ state }: Container) => state === 'created' || state === 'exited';
   await startUnblockedContainers(deps, release, { ...options, isWaiting, waitMs: FAILOVER_STARTUP_MS });
 }

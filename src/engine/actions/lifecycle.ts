@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { keepsAddressFor } from '../../docker/addresses/fixed-addresses.ts';
 import type { SecretFiles } from '../../docker/compose/secret-files.ts';
 import {
   refreshSecretVariables,
@@ -6,7 +8,11 @@ import {
   type SavedSecrets,
   saveSecrets,
 } from '../../docker/compose/secret-refresh.ts';
+import type { Container } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning, warningFields } from '../../lib/warnings.ts';
+import { warningsOfResult } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
 import type { ComposeDeps } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
@@ -70,8 +76,12 @@ export const resumeStep = defineNodeStep({
   app: 'starts',
   run: async (deps: ResumeDeps, { kind: _, ...selection }, options) => {
     await refreshSecretVariables(deps.secrets, selection, options.signal);
+    const before = await serviceContainers(deps.engine, selection, options.signal);
     await startSelection(deps, selection, options);
+    const warnings = await addressWarningsOf(deps, selection, before, options.signal);
+    return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
+  warnings: preStopWarningsOf,
   undo: async ({ engine }, action, _result, { signal }) => {
     const containers = await serviceContainers(engine, action, signal);
     for (const container of containers) await preventAutomaticStart(engine, container, signal);
@@ -99,9 +109,12 @@ export const restartStep = defineNodeStep({
       setTimeout(() => savedSecrets.delete(key), SAVED_SECRETS_LIFETIME_MS).unref();
     }
     await refreshSecretVariables(deps.secrets, selection, signal);
-    const result = await stopGracefully(engine, await serviceContainers(engine, selection, signal), options);
+    const before = await serviceContainers(engine, selection, signal);
+    const result = await stopGracefully(engine, before, options);
     await startSelection(deps, selection, options);
-    return result;
+    const warnings = await addressWarningsOf(deps, selection, before, signal);
+    if (warnings.length === 0) return result;
+    return { ...result, ...warningFields([...warningsOfResult(result), ...warnings]) };
   },
   warnings: preStopWarningsOf,
   undo: async (deps, { kind: _, ...selection }, _result, options) => {
@@ -135,6 +148,34 @@ const PREVIOUS_SECRETS_REMARK =
 
 const savedSecretsKey = ({ project }: Selection, { mandate }: ActionOptions): string =>
   `${project} ${mandate.operation}`;
+
+/** Warns about each started service that may have another address than its running dependents have resolved. */
+async function addressWarningsOf(
+  { engine }: ResumeDeps,
+  { project, only }: Selection,
+  before: readonly Container[],
+  signal: AbortSignal,
+): Promise<Problem[]> {
+  if (only === undefined) return [];
+  const running = (await serviceContainers(engine, { project }, signal)).filter(
+    ({ state }) => state === 'running',
+  );
+  const mayHaveMoved = ({ service, networks }: Container) =>
+    !before.some((each) => each.service === service && isDeepStrictEqual(each.networks, networks));
+  return only.flatMap((subject) => {
+    const moved = running.filter((each) => each.service === subject && mayHaveMoved(each));
+    const callers = running
+      .filter(({ service, dependsOn }) => !only.includes(service) && dependsOn.includes(subject))
+      .filter((caller) => moved.some((each) => !keepsAddressFor(each, caller)));
+    const names = [...new Set(callers.map(({ service }) => service))];
+    if (names.length === 0) return [];
+    return createWarning('address-changed', {
+      subject,
+      message: `Service ${subject} has no fixed address, so ${names.join(', ')} may still call its previous one.`,
+      fix: `If requests to ${subject} fail, restart ${names.join(', ')} too.`,
+    });
+  });
+}
 
 async function startSelection(
   deps: ResumeDeps,

@@ -1,3 +1,4 @@
+import { type AddressEngine, assignFixedAddresses } from '../../docker/addresses/fixed-addresses.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { servicesWithStartActions, startConditionsOf } from '../../docker/compose/start-conditions.ts';
@@ -9,7 +10,7 @@ import { startWhenConditionsAreMet } from './start-conditions.ts';
 
 export interface StartInOrderDeps {
   compose: Pick<Compose, 'up' | 'withSecrets'>;
-  engine: Pick<Engine, 'containers' | 'startContainer' | 'checkHealthNow'>;
+  engine: AddressEngine & Pick<Engine, 'startContainer' | 'checkHealthNow'>;
 }
 
 export interface ExistingRelease {
@@ -60,6 +61,7 @@ export function createContainerStarter(
 ): (containers: readonly Container[]) => Promise<void> {
   const withActions = servicesWithStartActions(pinnedModel);
   return async (containers) => {
+    await assignFixedAddresses(engine, { dir: folder, project, model: pinnedModel }, containers, signal);
     const byService = Map.groupBy(containers, ({ service }) => service);
     const names = [...byService.keys()];
     if (keepSecretFiles || names.some((name) => withActions.includes(name))) {

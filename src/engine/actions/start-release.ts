@@ -1,7 +1,11 @@
+import {
+  findDetachedServices,
+  type NetworkRemovalEngine,
+  removeOutdatedNetworks,
+} from '../../docker/addresses/outdated-networks.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { isPinnedRelease, readPinnedModel } from '../../docker/compose/release-files.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
-import { awaitsHealthChecks } from '../../docker/compose/start-conditions.ts';
 import type { UpOptions } from '../../docker/compose/up-arguments.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { retainedImageId } from '../../docker/images/image-name.ts';
@@ -12,7 +16,7 @@ import { normalizeContainerNames } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
 import { excuseInterruption, waitWhileFrozen } from './interruptions.ts';
 import type { EarlierFaults } from './readiness/earlier-faults.ts';
-import { startInOrder } from './start-in-order.ts';
+import { type StartInOrderDeps, startInOrder } from './start-in-order.ts';
 
 /** Fetches a release's lost image from any node that has it. Returns false if none does. */
 export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean>;
@@ -21,10 +25,9 @@ export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean
 export interface StartReleaseDeps {
   compose: Compose;
   regainImage: RegainImage;
-  engine: Pick<
-    Engine,
-    'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage' | 'startContainer' | 'checkHealthNow'
-  >;
+  engine: StartInOrderDeps['engine'] &
+    NetworkRemovalEngine &
+    Pick<Engine, 'logs' | 'renameContainer' | 'imageId' | 'tagImage'>;
 }
 
 /** A release that has been fetched into its directory. */
@@ -50,11 +53,14 @@ type StartOptions = { signal: AbortSignal; onLine?: (line: string) => void } & U
  *
  * Releases of version 0.1.0 refer to images by name, and those names may point to other images by
  * now. Their existing containers are therefore started as they are, unless one is missing.
+ *
+ * With `isNewRelease`, the release replaces all services of another one. An app with settings then keeps
+ * none of its containers.
  */
 export async function startRelease(
   deps: StartReleaseDeps,
   release: FetchedRelease,
-  options: StartOptions,
+  { isNewRelease = false, ...options }: StartOptions & { isNewRelease?: boolean },
 ): Promise<void> {
   const { compose, engine } = deps;
   const { folder, project, services, only } = release;
@@ -62,24 +68,26 @@ export async function startRelease(
   const { signal } = options;
   const reusesContainers =
     !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
-  const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
-  const mayCheckEarly =
-    !options.noStart &&
-    !services &&
-    (release.faults?.unhealthy.length ||
-      (release.managesTraffic ?? (await readReleaseModel(folder)).managesTraffic));
-  const checksEarly = mayCheckEarly && awaitsHealthChecks(await readPinnedModel(folder));
+  const managesTraffic = release.managesTraffic ?? (await readReleaseModel(folder)).managesTraffic;
+  const forceRecreate =
+    (services !== undefined || (isNewRelease && managesTraffic)) &&
+    (await hasContainersOfOtherRelease(engine, release, signal));
+  const model = await readPinnedModel(folder);
+  await removeOutdatedNetworks(engine, { dir: folder, project, model }, { isNewRelease, signal });
+  // Only `startInOrder` assigns fixed addresses, runs health checks early, and tolerates earlier faults.
+  const startsInOrder =
+    (managesTraffic || release.faults?.unhealthy.length) && !services && model !== undefined;
   const start = async () => {
     // `compose start` would also start the dependencies of a service.
     if (reusesContainers && !only && !options.noStart)
       return compose.start(folder, project, { ...options, services });
-    await composeUp(deps, release, {
-      ...options,
-      forceRecreate,
-      ...(reusesContainers && { noRecreate: true }),
-      ...(checksEarly && { noStart: true }),
-    });
-    if (checksEarly) await startInOrder(deps, release, options);
+    const upOptions = { ...options, forceRecreate, ...(reusesContainers && { noRecreate: true }) };
+    if (!startsInOrder) {
+      await recreateDetachedContainers(deps, release, options);
+      return composeUp(deps, release, upOptions);
+    }
+    await createContainers(deps, release, upOptions);
+    if (!options.noStart) await startInOrder(deps, release, options);
   };
   await withFailedContainerLogs(engine, { project, signal }, () =>
     start().catch(async (thrown) => {
@@ -120,11 +128,30 @@ async function waitUntilRecovered(
 }
 
 /** Creates the containers of a release that are missing or differ from it, and starts none. */
-export const createContainers = (
+export async function createContainers(
   deps: StartReleaseDeps,
   release: FetchedRelease,
   options: StartOptions,
-): Promise<void> => composeUp(deps, release, { ...options, noStart: true });
+): Promise<void> {
+  await composeUp(deps, release, { ...options, noStart: true });
+  if (!options.forceRecreate) await recreateDetachedContainers(deps, release, options);
+}
+
+/** Compose compares the networks of running containers only, and would start the others as they are. */
+async function recreateDetachedContainers(
+  deps: StartReleaseDeps,
+  release: FetchedRelease,
+  options: StartOptions,
+): Promise<void> {
+  const { folder, project, services, only = services } = release;
+  const model = await readPinnedModel(folder);
+  const detached = await findDetachedServices(deps.engine, { project, model }, options.signal);
+  const selected = detached.filter((service) => only?.includes(service) ?? true);
+  if (selected.length === 0) return;
+  await composeUp(deps, { ...release, only: selected }, { ...options, noStart: true, forceRecreate: true });
+  // Other services may use the namespaces of the removed containers.
+  await composeUp(deps, release, { ...options, noStart: true });
+}
 
 async function composeUp(
   deps: StartReleaseDeps,
@@ -151,10 +178,10 @@ async function hasContainersOfOtherRelease(
   { folder, project, services }: FetchedRelease,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (services === undefined) return false;
   const containers = await engine.containers({ project, signal });
   return containers.some(
-    (container) => services.includes(container.service) && container.workingDir !== folder,
+    ({ service, workingDir, oneOff }) =>
+      !oneOff && (services?.includes(service) ?? true) && workingDir !== folder,
   );
 }
 

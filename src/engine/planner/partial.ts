@@ -191,7 +191,7 @@ function addPrepare(
     joining,
     // Compose also creates the network of a tenant's first route.
     ...((isCreated || joining.length > 0) && { scale: Object.fromEntries(counts) }),
-    ...(startFirst && { isStartFirst: true }),
+    ...(startFirst && { isStartFirst: true, overlapping: [...startFirst.services] }),
     newVolumes,
   });
   return isCreated;

@@ -60,7 +60,7 @@ export function releasesFeature(
     driver: config.driver.name,
     joinNetwork: tenants.join,
     prepareOffline,
-    createNetworks: (networks, signal) => docker.createLowMtuNetworks(networks, { signal }),
+    createNetworks: (networks, options) => docker.createPlainNetworks(networks, options),
   });
   const compose = composeWithRemovalHook(plainCompose, async (target) => {
     for (const feature of assembled().features) await feature.beforeContainerRemoval?.(target);

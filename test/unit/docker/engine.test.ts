@@ -217,6 +217,11 @@ describe('parseContainer', () => {
   it('returns the fields that the cluster uses', () => {
     expect(parseContainer(info)).toEqual({
       id: 'abc',
+      endpoints: {
+        cluster_default: { aliases: ['web'], links: ['db.foo:db'] },
+        other: { aliases: [], links: ['db.foo:db', 'foo-db-1:data'] },
+        third: { aliases: [], links: [] },
+      },
       name: 'foo-web-1',
       project: 'foo',
       service: 'web',

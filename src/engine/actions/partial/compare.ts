@@ -18,6 +18,7 @@ import { projectModelSchema } from '../../../app/settings/model.ts';
 import { isOnClusterNetwork } from '../../../app/settings/routes/networks.ts';
 import { replicaCountOf } from '../../../app/settings/routes/services.ts';
 import { summaryOf } from '../../../app/settings/summary.ts';
+import { findUpgradableNetworks } from '../../../docker/addresses/outdated-networks.ts';
 import { tenantOfPinnedModel } from '../../../docker/compose/pinned.ts';
 import { readPinnedModel } from '../../../docker/compose/release-files.ts';
 import { variableFilesOf } from '../../../docker/compose/secret-variables.ts';
@@ -27,8 +28,9 @@ import { compareSources, type SourceDifferences } from '../../../docker/release-
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { BuildDeps } from '../images.ts';
 import { defineNodeStep, releaseLocationFields } from '../kind.ts';
+import { isKnownCaller, mayCallStaleAddress } from './callers.ts';
 import { addCoupledServices } from './coupled-services.ts';
-import { cachesAddresses, mayAcceptConnections } from './running-programs.ts';
+import { mayAcceptConnections } from './running-programs.ts';
 import { isConfinedToApp, isStore } from './stores.ts';
 
 const schema = z.object({
@@ -82,26 +84,64 @@ export const compareStep = defineNodeStep({
       if (found !== undefined) reasons.set(name, found);
     }
     const kept = relevant.filter((name) => !reasons.has(name));
-    await addCoupledServices(reasons, { ...releases, kept }, signal);
-    const describe = async (name: string): Promise<ComparedService> => {
+    const isServer = createServerCheck(deps, releases, signal);
+    const changedServers = async () => {
+      const changed = [...reasons.keys()];
+      const results = await Promise.all(changed.map(isServer));
+      return changed.filter((_, index) => results[index]);
+    };
+    const moving = (await changedServers()).filter((server) =>
+      kept.some((name) => mayCallStaleAddress(name, server, releases)),
+    );
+    const upgradable = await findNetworkToUpgrade(deps, action, moving.flatMap(containersOf), signal);
+    if (upgradable !== undefined)
+      return { restartsAll: `network ${upgradable} is recreated once, to give the services fixed addresses` };
+    await addCoupledServices(reasons, { ...releases, kept, isServer }, signal);
+    const servers = await changedServers();
+    const describe = (name: string): ComparedService => {
       const isChanged = reasons.has(name);
-      const mayListen = () => mayAcceptConnections(deps.engine, containersOf(name), signal);
       const role =
-        declaredRoleOf(name, releases) ?? (!isChanged || (await mayListen()) ? 'server' : 'background');
+        declaredRoleOf(name, releases) ?? (!isChanged || servers.includes(name) ? 'server' : 'background');
       const network = isChanged ? undefined : proxyNetworkChangeOf(name, next, running);
       return {
         service: name,
         change: isChanged ? changeOf(name, releases) : 'kept',
         reasons: reasons.get(name) ?? [],
         role,
+        cachesAddresses: !isChanged && servers.some((server) => isKnownCaller(name, server, releases)),
         ...containerFactsOf(name, releases),
         ...(network && { proxyNetwork: network }),
       };
     };
-    return { services: await Promise.all(relevant.sort().map(describe)) };
+    return { services: relevant.sort().map(describe) };
   },
   undo: null,
 });
+
+/** Returns a function that finds out whether a service has the role `server`. It inspects each one once. */
+function createServerCheck({ engine }: BuildDeps, releases: ComparedReleases, signal: AbortSignal) {
+  const results = new Map<string, Promise<boolean>>();
+  return async (name: string): Promise<boolean> => {
+    const role = declaredRoleOf(name, releases);
+    if (role !== undefined) return role === 'server';
+    const result = results.get(name) ?? mayAcceptConnections(engine, releases.containersOf(name), signal);
+    results.set(name, result);
+    return result;
+  };
+}
+
+/** Returns a network of the containers that would have fixed addresses after a restart of all services. */
+async function findNetworkToUpgrade(
+  { engine }: BuildDeps,
+  { before, project }: CompareAction,
+  containers: readonly Container[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (containers.length === 0) return undefined;
+  const release = { dir: before, project, model: await readPinnedModel(before) };
+  const networks = await findUpgradableNetworks(engine, release, signal);
+  return networks.find((network) => containers.some(({ endpoints }) => network in endpoints));
+}
 
 async function readReleases(
   { compose, engine, tenants }: BuildDeps,
@@ -253,7 +293,6 @@ function containerFactsOf(name: string, { next, running, sharedNetworks, contain
     volumes: [...new Set(volumes)],
     canCreateEarly: isPlain && containers.length <= 1 && replicaCountOf(service) === 1,
     canRunTwice: declared !== undefined && canRunTwice(declared, next.dir),
-    cachesAddresses: containers.some(cachesAddresses),
     isOnSharedNetwork,
     isPrivateStore:
       containers.every(isStore) &&

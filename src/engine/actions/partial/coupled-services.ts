@@ -11,12 +11,15 @@ import { isCompletedTask } from '../../../docker/containers.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { hasBeenWrittenTo, type SourceDifferences } from '../../../docker/release-differences.ts';
 import { isDirectory } from '../../../lib/files.ts';
+import { mayCallStaleAddress } from './callers.ts';
 
 interface UnchangedServices {
   kept: readonly string[];
   next: ReleaseModel;
+  running: ReleaseModel;
   sources: SourceDifferences;
   containersOf(service: string): readonly Container[];
+  isServer(service: string): Promise<boolean>;
 }
 
 /**
@@ -33,9 +36,19 @@ export async function addCoupledServices(
     for (const name of services.kept.filter((each) => !reasons.has(each))) {
       const reason =
         dependencyReasonOf(name, changed, services) ??
-        (await sharedPathReasonOf(name, changed, services, signal));
+        (await sharedPathReasonOf(name, changed, services, signal)) ??
+        (await addressReasonOf(name, changed, services));
       if (reason !== undefined) reasons.set(name, [reason]);
     }
+}
+
+async function addressReasonOf(
+  name: string,
+  changed: string,
+  services: UnchangedServices,
+): Promise<string | undefined> {
+  const isAffected = mayCallStaleAddress(name, changed, services) && (await services.isServer(changed));
+  return isAffected ? `it may call ${changed}, whose address can change` : undefined;
 }
 
 function dependencyReasonOf(

@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK, tenantNetworkOf } from '../../../access/people.ts';
 import { hasUpstreamName } from '../../../app/replace-upstreams.ts';
+import { inheritFixedAddresses, linksForProxyNetwork } from '../../../docker/addresses/fixed-addresses.ts';
+import { removeOutdatedNetworks } from '../../../docker/addresses/outdated-networks.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { writeKeptMounts } from '../../../docker/compose/kept-mounts.ts';
 import { tenantOfPinnedModel } from '../../../docker/compose/pinned.ts';
@@ -35,6 +37,8 @@ export const prepareStep = defineNodeStep({
     scale: z.record(z.string(), z.int()).optional(),
     /** The routes address the new containers by their IDs. */
     isStartFirst: z.boolean().optional(),
+    /** The services whose new containers run next to the old ones. Default: all, with `isStartFirst`. */
+    overlapping: z.array(z.string()).optional(),
     newVolumes: z.array(z.string()),
   }),
   run: async ({ compose, engine }: PrepareDeps, action, { signal, report }) => {
@@ -42,7 +46,9 @@ export const prepareStep = defineNodeStep({
     const list = () => serviceContainers(engine, { project }, signal);
     const kept = (await list()).filter(({ service }) => action.kept.includes(service));
     await writeKeptMounts(folder, kept);
-    await writePinnedModel(folder, project, withContainerLinks(await readPinnedModel(folder), kept));
+    const release = { dir: folder, project, model: withContainerLinks(await readPinnedModel(folder), kept) };
+    await writePinnedModel(folder, project, release.model);
+    await removeOutdatedNetworks(engine, release, { isNewRelease: false, signal });
     while (scale) {
       await compose.create(folder, project, { signal, onLine: createLineReporter(report), scale });
       const created = (await list()).filter(({ workingDir }) => workingDir === folder);
@@ -50,9 +56,13 @@ export const prepareStep = defineNodeStep({
       if (unusable.length === 0) break;
       for (const { id } of unusable) await engine.removeContainer(id, { signal });
     }
+    const { overlapping = isStartFirst ? Object.keys(scale ?? {}) : [] } = action;
+    await inheritFixedAddresses(engine, release, { overlapping, signal });
     const network = await proxyNetworkOfRelease(folder);
-    for (const container of kept.filter(({ service }) => joining.includes(service)))
-      await engine.connect(network, container.id, { ...endpointNamesOf(container), signal });
+    for (const container of kept.filter(({ service }) => joining.includes(service))) {
+      const links = await linksForProxyNetwork(engine, release, container, signal);
+      await engine.connect(network, container.id, { aliases: aliasesOf(container), links, signal });
+    }
   },
   undo: async (deps, { folder, project, joining, newVolumes }, _result, { signal }) => {
     const { engine } = deps;
@@ -77,10 +87,7 @@ async function proxyNetworkOfRelease(releaseDir: string): Promise<string> {
 }
 
 /** Returns the names that Compose would give the container on a further network. */
-const endpointNamesOf = ({ name, project, service, links }: Container) => ({
-  aliases: [name, service, scopedName(project, service)],
-  links,
-});
+const aliasesOf = ({ name, project, service }: Container) => [name, service, scopedName(project, service)];
 
 async function disconnectFromProxies(
   engine: Engine,

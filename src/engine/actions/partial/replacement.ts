@@ -11,7 +11,6 @@ import { startDespiteFailedTasks } from '../start-dependents.ts';
 import { type ExistingRelease, startInOrder } from '../start-in-order.ts';
 import { createContainers, type StartReleaseDeps } from '../start-release.ts';
 import { stopGracefully, stopInDependencyOrder, UNDO_GRACE_SECONDS } from '../stop-containers.ts';
-import { refreshAddresses } from './running-programs.ts';
 
 const services = z.array(z.string());
 
@@ -79,7 +78,7 @@ export async function startReplacements(
   if (!isCreated && replaced.length > 0)
     await createContainers(deps, { ...release, only: replaced }, { ...options, forceRecreate: true });
   await normalizeContainerNames(engine, project, signal);
-  await startMissing(deps, release, { starts, replaced, isUndo: false }, { signal, report });
+  await startMissing(deps, release, { starts, isUndo: false }, { signal, report });
 }
 
 /** Brings back the services that `stopReplaced` has stopped, and any kept ones that have stopped since. */
@@ -107,14 +106,14 @@ export async function restoreReplaced(
       { signal, onLine: createLineReporter(report) },
     );
   await normalizeContainerNames(engine, project, signal);
-  await startMissing(deps, release, { starts: restarts, replaced, isUndo: true }, { signal, report });
+  await startMissing(deps, release, { starts: restarts, isUndo: true }, { signal, report });
 }
 
-/** Starts the containers of `starts` that are not running. Kept ones then resolve the new addresses. */
+/** Starts the containers of `starts` that are not running. */
 async function startMissing(
   deps: ReplacementDeps,
   release: ReleaseLocation,
-  { starts, replaced, isUndo }: { starts: readonly string[]; replaced: readonly string[]; isUndo: boolean },
+  { starts, isUndo }: { starts: readonly string[]; isUndo: boolean },
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
   const { engine } = deps;
@@ -129,8 +128,6 @@ async function startMissing(
   await withFailedContainerLogs(engine, { project, signal }, () =>
     isUndo ? startDespiteFailedTasks(deps, selected, { signal, onLine }, start) : start(signal),
   );
-  const kept = containers.filter(({ service }) => !replaced.includes(service));
-  await refreshAddresses(engine, kept, { signal, report });
 }
 
 /**

@@ -2,7 +2,6 @@
 import { parseListeners } from '../../../docker/connections.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import type { ActionOptions } from '../action.ts';
 
 type ExecEngine = Pick<Engine, 'exec'>;
 
@@ -45,38 +44,4 @@ export async function mayAcceptConnections(
     if ([...tables.matchAll(UNIX_LISTENER)].some(([, path]) => isShared(path))) return true;
   }
   return false;
-}
-
-const NGINX_PROGRAMS = ['nginx', 'nginx-debug', 'openresty'];
-
-/** Whether the container runs nginx, which resolves its upstreams only when it loads its configuration. */
-export const cachesAddresses = ({ program = '' }: Container): boolean => NGINX_PROGRAMS.includes(program);
-
-/**
- * Reloads nginx, and waits up to 2 s until its old workers accept no more connections. They would send
- * requests to an address that no container has, and those would hang for a minute.
- */
-const RELOAD_NGINX_SCRIPT = `
-old=$(grep -ls '^nginx: worker' /proc/[0-9]*/cmdline)
-"$0" -s reload || exit
-tries=0
-for worker in $old; do
-  while grep -qs '^nginx: worker' $worker && ! grep -qs 'shutting down' $worker && [ $((tries += 1)) -le 100 ]
-  do sleep 0.02; done
-done; true`;
-
-/** Makes the containers that cache addresses resolve them again, without closing a connection. */
-export async function refreshAddresses(
-  engine: ExecEngine,
-  containers: readonly Container[],
-  { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
-): Promise<void> {
-  for (const container of containers.filter((each) => each.state === 'running' && cachesAddresses(each))) {
-    const { program = '' } = container;
-    const output =
-      (await outputOf(engine, container, ['sh', '-c', RELOAD_NGINX_SCRIPT, program], signal)) ??
-      (await outputOf(engine, container, [program, '-s', 'reload'], signal)); // The image may have no shell.
-    // The address is often the same, and the `health` step notices if it is not.
-    report(`${output === undefined ? 'cannot reload' : 'reloaded'} nginx in ${container.name}`);
-  }
 }

@@ -211,7 +211,14 @@ const API_ONLY =
 /** Whether the difference is on the list, but has no effect on this service, so that the summary omits it. */
 function hasNoEffect(each: Case): boolean {
   const isVolumeOption = each.kind === 'options' && each.covey === 'nosuid,nodev';
-  return API_ONLY.test(each.key) || (isVolumeOption && !definitionOf(each, each.service).privileged);
+  // Only Docker's API shows whether covey or Docker has selected an address that the project leaves open.
+  const isAssignedAddress =
+    each.kind === 'network' && each.compose === 'joined ' && /^joined \d/.test(each.covey ?? '');
+  return (
+    API_ONLY.test(each.key) ||
+    isAssignedAddress ||
+    (isVolumeOption && !definitionOf(each, each.service).privileged)
+  );
 }
 
 function isReported(

@@ -7,7 +7,7 @@ const modelWith = (options: object) => ({
 });
 
 it('returns the used bridge networks with the labels of compose', () => {
-  expect(plainNetworksOf(modelWith({ labels: { team: 'web' } }), 'shop')).toEqual([
+  expect(plainNetworksOf(modelWith({ labels: { team: 'web' } }), 'shop')).toMatchObject([
     {
       name: 'shop_default',
       labels: { team: 'web', 'com.docker.compose.project': 'shop', 'com.docker.compose.network': 'default' },
@@ -16,11 +16,25 @@ it('returns the used bridge networks with the labels of compose', () => {
   expect(plainNetworksOf(undefined, 'shop')).toEqual([]);
 });
 
+it('gives a network another definition label if any of its options changes', () => {
+  const options = [
+    {},
+    { internal: true },
+    { attachable: true },
+    { enable_ipv6: false },
+    { labels: { a: 'b' } },
+    { driver_opts: { a: 'b' } },
+  ];
+  const digests = options
+    .flatMap((each) => plainNetworksOf(modelWith(each), 'shop'))
+    .map(({ labels }) => labels['covey.definition']);
+  expect(new Set(digests).size).toBe(options.length);
+});
+
 it.each([
-  { internal: true },
+  { enable_ipv6: true },
   { external: true },
   { driver: 'macvlan' },
-  { driver_opts: { 'com.docker.network.driver.mtu': '1200' } },
   { ipam: { config: [{ subnet: '10.9.0.0/24' }] } },
   { name: '$NETWORK' },
 ])('leaves a network with %j to compose', (options) => {
