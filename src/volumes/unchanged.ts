@@ -67,6 +67,14 @@ export async function removeSavedVolume(volume: string, remove: () => Promise<vo
   }
 }
 
+export async function isVolumeEmpty(
+  store: Pick<VolumeStore, 'volumePath'>,
+  volume: string,
+): Promise<boolean> {
+  // On BTRFS, an empty directory has size 0. Listing the directory would change its access time.
+  return (await stat(store.volumePath(volume))).size === 0;
+}
+
 /**
  * Saves a volume as a safety snapshot before it is removed. Returns null if nothing would be lost:
  * a snapshot has its state, or the volume is empty, provisional or missing.
@@ -79,8 +87,7 @@ export async function snapshotIfOnlyCopy(
 ): Promise<string | null> {
   if (savedVolumes.has(volume)) return null;
   if (!(await store.exists(volume)) || (await store.provisional()).includes(volume)) return null;
-  // On BTRFS, an empty directory has size 0. Listing the directory would change its access time.
-  if ((await stat(store.volumePath(volume))).size === 0) return null;
+  if (await isVolumeEmpty(store, volume)) return null;
   await syncFilesystem(store.root, options);
   const live = await showSubvolume(store.volumePath(volume), options);
   const own = (await store.snapshots(volume)).filter(({ subvolume }) => subvolume.readonly);

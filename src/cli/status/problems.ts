@@ -1,22 +1,39 @@
 import type { Problem__Output as Problem } from '../../generated/covey/v1/Problem.ts';
 import type { Severity } from '../../lib/problem.ts';
-import { sanitizeLine } from '../output.ts';
+import { countText, sanitizeLine } from '../output.ts';
 
 type Printed = Pick<Problem, 'message' | 'fix'>;
 
-/** Returns the last section of `covey status` and `covey app show`. */
+/** The notices about safety snapshots that everyday operations leave. */
+const SAVED_DATA_REASONS = ['removed-data', 'rolled-back-data', 'undone-data'];
+
+/** Returns the problems section of `covey status` and `covey app show`. */
 export function problemsText(reply: { problems: readonly string[]; details: readonly Problem[] }): string {
   const problems = select('error', reply.details, reply.problems);
   return problems.length === 0 ? 'All is well.' : section('Problems:', problems);
 }
 
-/** Returns undefined if there are no notices. */
-export function noticesText(reply: {
-  notices: readonly string[];
-  details: readonly Problem[];
-}): string | undefined {
-  const notices = select('notice', reply.details, reply.notices);
+/** Returns undefined if there are no notices. Without `showsAll`, safety snapshots share one line. */
+export function noticesText(
+  reply: {
+    notices: readonly string[];
+    details: readonly Problem[];
+  },
+  showsAll = false,
+): string | undefined {
+  const details = showsAll ? reply.details : withSavedDataSummary(reply.details);
+  const notices = select('notice', details, reply.notices);
   return notices.length === 0 ? undefined : section('Notices:', notices);
+}
+
+function withSavedDataSummary(details: readonly Problem[]): readonly Problem[] {
+  const isSavedData = ({ reason }: Problem) => SAVED_DATA_REASONS.includes(reason);
+  const saved = details.filter(isSavedData);
+  const [first] = saved;
+  if (first === undefined || saved.length === 1) return details;
+  const volumes = countText(new Set(saved.map(({ volume }) => volume)).size, 'volume');
+  const message = `Safety snapshots store earlier data of ${volumes}. To list, restore or delete them, run \`covey status --all\`.`;
+  return [...details.filter((each) => !isSavedData(each)), { ...first, message, fix: '' }];
 }
 
 /** Falls back to `texts` for an older peer, which sends no details. */

@@ -16,7 +16,10 @@ export function statusCommand(): Command {
   return new Command('status')
     .description("show the cluster's nodes, containers, data at risk and problems")
     .option('--if-lost <node>', 'show what would happen if this node were lost now')
-    .option('--all', `list every app, instead of the ${MAX_LISTED_APPS} least protected ones`)
+    .option(
+      '--all',
+      `list every notice about a safety snapshot, and every app instead of the ${MAX_LISTED_APPS} least protected ones`,
+    )
     .addHelpText('after', '\nExamples:\n  covey status\n  covey status --if-lost node1')
     .action(async ({ ifLost, all = false }: { ifLost?: string; all?: boolean }, command: Command) => {
       if (ifLost === undefined)
@@ -85,8 +88,9 @@ export function statusText(reply: StatusReply, showsAll = false): string {
   if (reply.failoverTests.length > 0) parts.push(failoverTestsText(reply.failoverTests));
   if (reply.proofs.length > 0) parts.push(verificationsText(reply.proofs));
   if (quarantines.length > 0) parts.push(formatTable(['NODE', 'APP', 'REFUSED', 'ERROR'], quarantines, ''));
-  const notices = noticesText(reply);
-  if (notices !== undefined) parts.push(notices);
-  parts.push(problemsText(reply));
-  return parts.join('\n\n');
+  const notices = noticesText(reply, showsAll);
+  const problems = problemsText(reply);
+  // Scripts expect "All is well." in the last line.
+  const ending = reply.problems.length > 0 ? [problems, notices] : [notices, problems];
+  return [...parts, ...ending].filter((part) => part !== undefined).join('\n\n');
 }

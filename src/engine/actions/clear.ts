@@ -15,6 +15,7 @@ import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import { DIVERGED_LABEL, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import {
   isSnapshotOfCurrentVolume,
+  isVolumeEmpty,
   isVolumeUnchangedSince,
   removeSavedVolume,
 } from '../../volumes/unchanged.ts';
@@ -117,7 +118,7 @@ export const clearStep = defineNodeStep({
         await saveVolumeState(deps, volume, { leftTo, isHeld: users.length > 0, signal });
       if (users.length > 0) throw volumeInUseError(volume, users);
       const last = isData && isFinal ? await store.newest(volume) : null;
-      if (last) await saveLastState(store, last.name, signal);
+      if (last && !(await isVolumeEmpty(store, volume))) await saveLastState(store, last.name, signal);
       const isCopied = copies && !isData && !foreign.includes(volume);
       const copied = isCopied ? await saveLocalVolume(deps, volume, signal) : undefined;
       if (copied) local.push(copied.warning);

@@ -33,7 +33,7 @@ const notes = () => fetchPage('node1', HOST, '/notes');
 
 /** Waits until `covey status` suggests a command that contains `word`. */
 const statusSuggestion = (word: string) =>
-  eventually(async () => suggestionIn(await outputOf('status'), word), Boolean);
+  eventually(async () => suggestionIn(await outputOf('status', '--all'), word), Boolean);
 
 async function cleanUp(): Promise<void> {
   await removeApp(APP);

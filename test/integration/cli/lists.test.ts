@@ -187,7 +187,9 @@ describe('list commands', () => {
     problems.push('node2 does not answer');
     const withProblem = await covey(['status', ...peerArgs(served)]);
     expect(withProblem.exitCode).toBe(1);
-    expect(withProblem.stdout).toMatch(/Problems:\n {2}node2 does not answer$/);
+    expect(withProblem.stdout).toMatch(
+      /Problems:\n {2}node2 does not answer\n\nNotices:\n {2}node3 keeps data$/,
+    );
   });
 });
 

@@ -44,7 +44,7 @@ async function setUpNode({ listsContainer = true, shared = [] as string[] } = {}
     isShared: (name: string) => shared.includes(name),
     deployRoot,
   } as unknown as StepFakes;
-  const leave = (leftTo: string) =>
+  const leave = (leftTo: string, isFinal = false) =>
     clearStep.run(
       deps,
       {
@@ -55,6 +55,7 @@ async function setUpNode({ listsContainer = true, shared = [] as string[] } = {}
         everything: true,
         volumes: [VOLUME],
         leftTo,
+        isFinal,
         past: [],
       },
       options,
@@ -117,3 +118,18 @@ it('saves the writes since the last replication, although the other node has the
     await expect(leave('n2')).rejects.toMatchObject({ code: 'conflict' });
   expect(await marks()).toEqual([null, 'diverged']);
 });
+
+it.each([
+  { hasData: true, expected: [null, 'removed'] },
+  { hasData: false, expected: [null] },
+])(
+  'a destroy leaves a safety snapshot only if the volume has data: $hasData',
+  async ({ hasData, expected }) => {
+    await store.create(VOLUME);
+    if (hasData) await write('an order');
+    const { state, leave } = await setUpNode();
+    state.isNamed = false;
+    await leave('', true);
+    expect(await marks()).toEqual(expected);
+  },
+);

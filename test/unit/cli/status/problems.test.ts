@@ -48,3 +48,18 @@ test('removes terminal control sequences from the message and the fix', () => {
   const details = [problem('\u001b[31mRed.', 'One\ntwo.')];
   expect(problemsText({ problems: [], details })).toBe('Problems:\n  Red.\n    One two.');
 });
+
+test('prints one line for several saved snapshots, unless all are requested', () => {
+  const details = ['removed-data', 'diverged-data', 'undone-data', 'rolled-back-data'].map((reason) => ({
+    ...problem(`About ${reason}.`, '', 'notice'),
+    reason,
+    volume: reason === 'undone-data' ? 'blog_db' : 'shop_db',
+  }));
+  expect(noticesText({ notices: [], details })?.split('\n')).toEqual([
+    'Notices:',
+    '  About diverged-data.',
+    '  Safety snapshots store earlier data of 2 volumes. To list, restore or delete them, run `covey status --all`.',
+  ]);
+  expect(noticesText({ notices: [], details }, true)?.split('\n')).toHaveLength(5);
+  expect(noticesText({ notices: [], details: details.slice(0, 1) })).toContain('About removed-data.');
+});
