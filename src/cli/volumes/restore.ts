@@ -8,7 +8,9 @@ import { matchName } from '../names/match.ts';
 import { appsInBackups, appsInHistory, listApps, resolveAppName } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
 import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import { terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
+import { askForRestoreTime } from './restore-time.ts';
 
 interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, ConfirmationOptions {
   all?: boolean;
@@ -23,11 +25,13 @@ interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Confir
 }
 
 const snapshotHelp = `
-Stops the app, restores its replicated volumes and starts it again. By default,
-covey uses the newest snapshots on the app's master, including those that it
-takes for replication, which may be only seconds old. To undo a mistake, choose
-earlier ones with \`--at\` or \`--snapshot\`, which covey fetches from any live
-node. It saves the current data as snapshots named VOLUME@TIME@+before-restore.
+Stops the app, restores its replicated volumes and starts it again. It saves the
+current data as snapshots named VOLUME@TIME@+before-restore.
+
+Choose the snapshots with \`--at\` or \`--snapshot\`, or from the list that the
+command offers. covey fetches them from any live node. With \`--yes\`, \`--plan\`,
+\`--json\` or \`--from\`, there is no list, and the default is the newest snapshots.
+These may be only seconds old, and contain the mistake that you want to undo.
 
 With \`--from\`, the data comes from another app, which may be destroyed. Volumes
 are matched by their key or data path.
@@ -132,8 +136,14 @@ async function restore(app: string | undefined, options: Options, command: Comma
   if (all) return await restoreAllApps(command, options);
   // The name of a removed app must not select a deployed app of the same repository.
   const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
-  const request = (session: CliSession) =>
-    withFullAppName({ ...options, app, volumes: volume, snapshots: snapshot }, session, sources);
+  const request = async (session: CliSession) => {
+    const typed = { ...options, app: app ?? '', volumes: volume ?? [], snapshots: snapshot };
+    const resolved = await withFullAppName(typed, session, sources);
+    const isChosen = fromBackup || options.at || snapshot;
+    const prompt = options.yes || options.plan || session.json ? undefined : terminalPrompt(session.signal);
+    if (isChosen || !prompt) return resolved;
+    return { ...resolved, at: await askForRestoreTime(session, prompt, resolved) };
+  };
   await runOperationCommand(command, clusterMethods.Restore, request, {
     ...options,
     question: 'Restore the data?',

@@ -15,6 +15,7 @@ const DELETION_TIMEOUT_MS = 60 * 60_000;
 
 interface Options extends ConfirmationOptions {
   all?: boolean;
+  history?: boolean;
   volume?: string[];
   wait?: boolean;
 }
@@ -26,6 +27,8 @@ deleted.
 
 \`--all\` selects the snapshots that never expire: safety snapshots, and all
 snapshots of volumes that no app uses, such as those of a destroyed app.
+\`--history\` selects the others, which frees the space of deleted files. You can
+then no longer restore the data of those times.
 
 Examples:
   covey snapshot remove shop_data@2026-03-01T09:42:50.589793@+undone
@@ -38,15 +41,20 @@ export function snapshotRemoveCommand(): Command {
     .argument('[app]', `${APP_HELP}; it may be a destroyed app, and is optional before full snapshot names`)
     .argument('[snapshots...]', 'names of the snapshots, as in `covey snapshot list` or `covey status`')
     .option('--all', 'delete all snapshots of the app or the volume that never expire')
-    .option('--volume <name>', 'limit `--all` to this volume (repeatable)', collectRepeatedOption)
+    .option('--history', 'delete all snapshots of the app or the volume that would expire later')
+    .option(
+      '--volume <name>',
+      'limit `--all` or `--history` to this volume (repeatable)',
+      collectRepeatedOption,
+    )
     .option('--wait', WAIT_HELP)
     .option('--plan', 'list the snapshots without deleting them')
     .option('--yes', YES_HELP)
     .addHelpText('after', help)
     .action(async (first: string | undefined, rest: string[], options: Options, command: Command) => {
-      if (first === undefined && !options.all)
+      if (first === undefined && !options.all && !options.history)
         throw new CoveyError('invalid', 'No snapshot was specified.', {
-          hint: 'Name the snapshots, or use `--all` with an app or with `--volume`.',
+          hint: 'Name the snapshots, or use `--all` or `--history` with an app or with `--volume`.',
         });
       const isSnapshot = first !== undefined && /@\d{4}-\d\d-\d\dT/.test(first);
       const selection = isSnapshot
@@ -60,12 +68,12 @@ export function snapshotRemoveCommand(): Command {
 async function deleteSnapshots(
   session: CliSession,
   selection: { app: string; snapshots: string[] },
-  { all = false, volume: volumes = [], wait = false, plan = false, yes = false }: Options,
+  { all = false, history = false, volume: volumes = [], wait = false, plan = false, yes = false }: Options,
 ): Promise<void> {
   const { connection, signal, json } = session;
   const app = await resolveAppName(selection.app, session, { prefix: 'none', fallback: appsInHistory });
   const call = async (fields: object, planOnly: boolean) => {
-    const request = { ...selection, app, all, volumes, wait, ...fields, planOnly };
+    const request = { ...selection, app, all, history, volumes, wait, ...fields, planOnly };
     const reply = await connection.call(clusterMethods.DeleteSnapshots, request, {
       signal,
       deadline: DELETION_TIMEOUT_MS,

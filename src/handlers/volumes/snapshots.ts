@@ -16,17 +16,26 @@ import {
   parseSnapshotName,
   type SnapshotName,
 } from '../../volumes/snapshot-name.ts';
+import { estimateSnapshotSpace, SPACE_ESTIMATE_TIMEOUT_MS } from '../../volumes/snapshot-space.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
+
+interface SnapshotQuery {
+  project: string;
+  volumes: string[];
+  withSpace?: boolean;
+}
+
+type QueriedSnapshots = MasterSnapshots & Pick<NodeSnapshotsReply, 'space'>;
 
 /** Lists this node's snapshots of an app's volumes, and which of the requested images it has. */
 export function nodeSnapshotsHandler({
   store,
   engine,
 }: {
-  store: Pick<VolumeStore, 'snapshots'>;
+  store: Pick<VolumeStore, 'snapshots' | 'exists' | 'volumePath'>;
   engine: Pick<Engine, 'hasImage' | 'pulledAs'>;
 }): RpcHandlers['Peer']['Snapshots'] {
-  return async ({ project, volumes, images, origins, allVolumes }, { signal }) => {
+  return async ({ project, volumes, images, origins, allVolumes, withSpace }, { signal }) => {
     const all = (await store.snapshots()).filter(
       ({ volume }) =>
         allVolumes || volumes.includes(volume) || (project !== '' && volume.startsWith(`${project}_`)),
@@ -48,6 +57,7 @@ export function nodeSnapshotsHandler({
       snapshots: names(true),
       unfinished: names(false),
       images: presentImages,
+      ...(withSpace && { space: await estimateSnapshotSpace(store, all, signal) }),
       ...(origins && {
         pulled: Object.fromEntries(pulled.flatMap(([id, name]) => (name ? [[id, name]] : []))),
       }),
@@ -56,11 +66,11 @@ export function nodeSnapshotsHandler({
 }
 
 export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['Snapshots'] {
-  return async ({ app, node }, { signal }) => {
+  return async ({ app, node, withSpace }, { signal }) => {
     const { readable, unreadable } = await loadRecords(deps.kv, signal);
     const record = readable.find(({ name }) => name === app)?.record;
     const hasRecord = record !== undefined || unreadable.some(({ name }) => name === app);
-    const query = { project: projectOf(app), volumes: record ? snapshottedVolumes(record) : [] };
+    const query = { project: projectOf(app), volumes: record ? snapshottedVolumes(record) : [], withSpace };
     const targets = membersToQuery(await deps.members(), node);
     const { replies, failures } = await querySnapshotsOnNodes(deps, targets, query, signal);
     const problems = failures.map((failure) => `${failure.node}: ${failure.message}`);
@@ -72,23 +82,32 @@ export function snapshotsHandler(deps: ClusterContext): RpcHandlers['Cluster']['
         hint: 'Run `covey app list` to list the apps. For a destroyed app, use the full name that it had.',
       });
     }
-    return { snapshots: rows.map(({ parsed: _, ...row }) => row), problems: problems.sort() };
+    return {
+      snapshots: rows.map(({ parsed: _, ...row }) => row),
+      problems: problems.sort(),
+      ...(withSpace && { space: replies.flatMap(spaceRowsOf) }),
+    };
   };
+}
+
+function spaceRowsOf({ node, snapshots, space }: QueriedSnapshots) {
+  const volumes = new Set(snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []));
+  return [...volumes].sort().map((volume) => ({ node, volume, bytes: space?.[volume] ?? -1 }));
 }
 
 /** Lists the snapshots on each of the members, and the reason for each one that cannot be queried. */
 export async function querySnapshotsOnNodes(
   deps: Pick<ClusterContext, 'peer' | 'timeouts'>,
   members: readonly Member[],
-  query: { project: string; volumes: string[] },
+  query: SnapshotQuery,
   signal: AbortSignal,
-): Promise<{ replies: MasterSnapshots[]; failures: { node: string; message: string }[] }> {
+): Promise<{ replies: QueriedSnapshots[]; failures: { node: string; message: string }[] }> {
   const failures: { node: string; message: string }[] = [];
   const replies = await Promise.all(
     members.map(async (member) => {
       try {
-        const { snapshots = [], unfinished = [] } = await querySnapshots(deps, member, query, signal);
-        return [{ node: member.name, snapshots, unfinished }];
+        const { snapshots = [], unfinished = [], space } = await querySnapshots(deps, member, query, signal);
+        return [{ node: member.name, snapshots, unfinished, ...(space && { space }) }];
       } catch (thrown) {
         failures.push({ node: member.name, message: asCoveyError(thrown).message });
         return [];
@@ -112,14 +131,16 @@ function membersToQuery(members: Member[], node: string): Member[] {
 async function querySnapshots(
   { peer, timeouts }: Pick<ClusterContext, 'peer' | 'timeouts'>,
   { name, state }: Member,
-  query: { project: string; volumes: string[] },
+  query: SnapshotQuery,
   signal: AbortSignal,
 ): Promise<NodeSnapshotsReply> {
   // A node that is not alive is not queried. Its state in Consul is reported instead.
   if (state !== 'alive')
     throw new CoveyError('unavailable', `The node is not alive: Consul reports it as "${state}".`);
+  const deadline = timeouts.observe + (query.withSpace ? SPACE_ESTIMATE_TIMEOUT_MS : 0);
   return peer(name).Snapshots(query, {
-    signal: AbortSignal.any([signal, AbortSignal.timeout(timeouts.observe)]),
+    signal: AbortSignal.any([signal, AbortSignal.timeout(deadline)]),
+    deadline,
   });
 }
 

@@ -97,6 +97,16 @@ export interface Extent {
   kind: 'data' | 'kept' | 'hole';
 }
 
+/** The data on the disk that an extent refers to. Several files and snapshots may share it. */
+interface DiskExtent {
+  /** 0 for a hole, and for a small file that is stored in the metadata. */
+  address: number;
+  /** The uncompressed size up to the end of the part that the extent uses. */
+  minBytes: number;
+}
+
+type ExtentListener = (extent: Extent, onDisk: DiskExtent) => void;
+
 /**
  * Calls `onExtent` for each extent of a snapshot that has `generation` or a newer one. Errors:
  * those of `estimateSendBytes`.
@@ -105,7 +115,7 @@ export async function listExtents(
   snapshot: string,
   generation: number,
   signal: AbortSignal,
-  onExtent: (extent: Extent) => void,
+  onExtent: ExtentListener,
 ): Promise<void> {
   const child = startBtrfsFindNew(snapshot, generation, signal);
   child.stream.setEncoding('latin1').on('data', createExtentReader(onExtent));
@@ -113,29 +123,30 @@ export async function listExtents(
 }
 
 const EXTENT =
-  /^inode (\d+) file offset (\d+) len (\d+) disk start (\d+) offset \d+ gen (\d+) flags (\S+) /gm;
+  /^inode (\d+) file offset (\d+) len (\d+) disk start (\d+) offset (\d+) gen (\d+) flags (\S+) /gm;
 
 /**
  * Parses the output of `btrfs subvolume find-new` in chunks of any size. It buffers only an
  * unfinished line.
  */
-export function createExtentReader(onExtent: (extent: Extent) => void): (text: string) => void {
+export function createExtentReader(onExtent: ExtentListener): (text: string) => void {
   let rest = '';
   return (text) => {
     const all = rest + text;
     const end = all.lastIndexOf('\n') + 1;
     rest = all.slice(end);
-    for (const [, inode, offset, length, start, generation, flags = ''] of all
+    for (const [, inode, offset, length, start, diskOffset, generation, flags = ''] of all
       .slice(0, end)
       .matchAll(EXTENT)) {
       const isHole = start === '0' && !flags.includes('INLINE');
-      onExtent({
+      const extent: Extent = {
         inode: Number(inode),
         offset: Number(offset),
         length: Number(length),
         generation: Number(generation),
         kind: flags.includes('PREALLOC') ? 'kept' : isHole ? 'hole' : 'data',
-      });
+      };
+      onExtent(extent, { address: Number(start), minBytes: Number(diskOffset) + extent.length });
     }
   };
 }

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, vi } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
@@ -39,7 +40,10 @@ export function covey(args: string[], env: Record<string, string> = {}) {
 }
 
 /** Runs the CLI on a terminal, whose `stdout` also has the errors and the prompts. */
-export function coveyOnTerminal(args: string[], { input = '', cwd = process.cwd() } = {}) {
+export function coveyOnTerminal(
+  args: string[],
+  { input = '', cwd = process.cwd() }: { input?: string | Readable; cwd?: string } = {},
+) {
   const command = [process.execPath, cliPath, ...args].map(shellQuote).join(' ');
   return execa('script', ['-qec', command, '/dev/null'], {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'dumb' },

@@ -1,17 +1,27 @@
+import { PassThrough } from 'node:stream';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
 import { cliPath } from '../../support/built-package.ts';
-import { certificates, covey, peerArgs, plan, startFakePeer, useCertificates } from './run-cli.ts';
+import {
+  certificates,
+  covey,
+  coveyOnTerminal,
+  peerArgs,
+  plan,
+  startFakePeer,
+  useCertificates,
+} from './run-cli.ts';
 
 useCertificates();
 
 describe('snapshot commands', () => {
   const chosen = ['shop_db@2026-03-01T10:00:03.214159'];
   const restorePlan = { ...plan, operation: 'restore', snapshots: chosen };
-  async function startRestorePeer() {
+  async function startRestorePeer(snapshots: object[] = []) {
     const requests: RestoreRequest[] = [];
     const served = await startFakePeer({
+      Snapshots: async () => ({ snapshots }),
       async *Restore(request) {
         requests.push(request);
         yield { plan: restorePlan };
@@ -91,6 +101,44 @@ describe('snapshot commands', () => {
     ]);
   });
 
+  test('restore without a time offers earlier snapshots on a terminal', async () => {
+    const now = Math.floor(Date.now() / 1000) * 1000;
+    const timeOf = (minutes: number) => new Date(now - minutes * 60_000).toISOString();
+    const snapshots = [600, 61, 60, 1].map((minutes) => ({
+      volume: 'shop_db',
+      name: `shop_db@${timeOf(minutes).replace('Z', '000')}`,
+    }));
+    const { served, requests } = await startRestorePeer(snapshots);
+    async function restore(choice: string, ...flags: string[]) {
+      const input = new PassThrough();
+      const terminal = coveyOnTerminal(['snapshot', 'restore', 'shop', ...flags, ...peerArgs(served)], {
+        input,
+      });
+      terminal.stdout.on('data', (chunk: Buffer) => {
+        if (chunk.includes('Type a number from 1 to 3')) input.write(choice);
+        if (chunk.includes('[y/N]')) input.end('n\n');
+      });
+      if (choice === '') input.end();
+      expect((await terminal).exitCode).toBe(0);
+    }
+    await restore('3\n');
+    await restore('45m\n');
+    await restore('1\n');
+    await restore('', '--yes');
+    expect(requests.map(({ at }) => at)).toEqual([timeOf(600), '45m', '', '']);
+  });
+
+  test('list --space prints the space that only snapshots use, and the commands that free it', async () => {
+    const served = await startFakePeer({
+      Snapshots: async ({ withSpace }) => ({
+        space: withSpace ? [{ node: 'node1', volume: 'shop_db', bytes: 3 * 1024 ** 3 }] : [],
+      }),
+    });
+    const { stdout } = await covey(['snapshot', 'list', 'shop', '--space', ...peerArgs(served)]);
+    expect(stdout).toMatch(/node1 +shop_db +3(\.0)? GiB/);
+    expect(stdout).toContain('`covey snapshot remove shop --history`');
+  });
+
   test('snapshot and clone send their options', async () => {
     const requests: unknown[] = [];
     const served = await startFakePeer({
@@ -155,8 +203,8 @@ describe('snapshot commands', () => {
     expect(unreachable.exitCode).toBe(1);
     expect(JSON.parse(unreachable.stdout)).toMatchObject({ snapshots: [row], problems });
     expect(requests).toEqual([
-      { app: 'shop', node: '' },
-      { app: 'shop', node: 'node2' },
+      { app: 'shop', node: '', withSpace: false },
+      { app: 'shop', node: 'node2', withSpace: false },
     ]);
   });
 });

@@ -70,6 +70,7 @@ export function checkVolumeStore(
 export function checkStoreSpace(disk: { size: number; free: number }, isWitness = false): Finding {
   const hint =
     'Enlarge the volume store with `covey cluster grow root@NODE --size SIZE`, or delete old snapshots. See docs/guides/nodes.md, "Disk space". ' +
+    'Snapshots still contain deleted files, and `covey snapshot list APP --space` shows their size. ' +
     'Keep the newest snapshot of each volume and every snapshot with "@+" in its name: ' +
     'they may be the only copy.';
   // The store of a witness is small on purpose, and stays empty.

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { JOURNAL_PREFIX, lockKey } from '../../../app/keys.ts';
 import { snapshotsOfReleases } from '../../../app/releases.ts';
+import { freeSnapshotSpaceAdvice } from '../../../app/suggested-commands.ts';
 import { loadReleases } from '../../../cluster/releases.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Lock } from '../../../consul/lock.ts';
@@ -11,6 +12,7 @@ import { recordAppCall } from '../../../engine/operations/call-history.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { deleteLocalSnapshots, type SnapshotDeletionDeps } from '../../../volumes/deletion.ts';
 import { isInProjectOf, type SelectedSnapshot, selectSnapshotsToDelete } from './selection.ts';
@@ -29,7 +31,7 @@ const NODE_DELETION_TIMEOUT_MS = 5 * MINUTE_MS;
  */
 export function deleteSnapshotsHandler(deps: DeletionDeps): RpcHandlers['Cluster']['DeleteSnapshots'] {
   return async (request, call) => {
-    const { all, wait, planOnly } = request;
+    const { wait, planOnly } = request;
     const by = call.caller.name;
     const begun = Date.now();
     const { snapshots, failures } = await selectSnapshotsToDelete(deps, request, call);
@@ -42,14 +44,15 @@ export function deleteSnapshotsHandler(deps: DeletionDeps): RpcHandlers['Cluster
       }
       const signal = AbortSignal.any([call.signal, ...locks.map((lock) => lock.signal)]);
       const checked = await deleteOnNodes(deps, snapshots, { planOnly: true, signal });
-      const needed = new Map([
-        ...checked.needed,
-        ...(await findReferencedSnapshots(deps, snapshots, signal)),
-      ]);
+      const referenced = await findReferencedSnapshots(deps, snapshots, signal);
+      const needed = new Map([...checked.needed, ...referenced]);
       const [first] = needed;
-      if (first && !all)
+      if (first && request.snapshots.length > 0)
         throw new CoveyError('refused', `Cannot delete snapshot ${first[0]}, because ${first[1]}.`, {
-          hint: 'Nothing was deleted. Omit this snapshot, or try again when it is no longer needed.',
+          hint: neededSnapshotHint(
+            snapshots.find(({ name }) => name === first[0]),
+            referenced,
+          ),
         });
       const deletable = checked.done.filter(({ parsed }) => !needed.has(parsed.name));
       const result = planOnly
@@ -69,6 +72,21 @@ export function deleteSnapshotsHandler(deps: DeletionDeps): RpcHandlers['Cluster
       for (const lock of locks) await lock.release().catch(() => undefined); // the lock expires with its session
     }
   };
+}
+
+/** @param referenced the snapshots that stay needed even after a newer one has been replicated */
+function neededSnapshotHint(
+  snapshot: SelectedSnapshot | undefined,
+  referenced: ReadonlyMap<string, string>,
+): string {
+  if (!snapshot?.app || referenced.has(snapshot.parsed.name))
+    return 'Nothing was deleted. Omit this snapshot, or try again when it is no longer needed.';
+  const { name } = snapshot.app;
+  return joinSentences([
+    'Nothing was deleted. A newer snapshot releases this one.',
+    freeSnapshotSpaceAdvice(name),
+    `To see how much space they use, run \`covey snapshot list ${shellQuote(name)} --space\`.`,
+  ]);
 }
 
 /** Returns the apps of the snapshots in the order in which operations lock them. */

@@ -25,7 +25,8 @@ type SelectionDeps = Pick<ClusterContext, 'kv' | 'members' | 'peer' | 'timeouts'
 
 /**
  * Finds the snapshots that a request names on all nodes. With `all`, these are the ones that no
- * retention pattern covers. A tenant finds only those of its own apps, including destroyed ones.
+ * retention pattern covers, and with `history` the others.
+ * A tenant finds only those of its own apps, including destroyed ones.
  * @throws CoveyError `invalid`; `not-found` if a named snapshot is on no reachable node
  */
 export async function selectSnapshotsToDelete(
@@ -34,7 +35,7 @@ export async function selectSnapshotsToDelete(
   { signal, caller: { tenant } }: CallContext,
 ): Promise<SnapshotSelection> {
   assertValidRequest(request);
-  const { app, all } = request;
+  const { app, all, history } = request;
   const records = await loadRecords(deps.kv, signal);
   const record = records.readable.find(({ name }) => name === app)?.record;
   const project = projectOf(app);
@@ -54,9 +55,10 @@ export async function selectSnapshotsToDelete(
   const isNamed = (full: string, typed: string) =>
     full === typed || (app !== '' && full === `${project}_${typed}`);
   const isSelected = ({ parsed: { name, volume, kind }, app: owner }: SelectedSnapshot) => {
-    if (!all) return request.snapshots.some((typed) => isNamed(name, typed));
+    if (request.snapshots.length > 0) return request.snapshots.some((typed) => isNamed(name, typed));
     if (request.volumes.length > 0 && !request.volumes.some((typed) => isNamed(volume, typed))) return false;
-    return kind === 'aside' || !(owner && snapshottedVolumes(owner.record).includes(volume));
+    const neverExpires = kind === 'aside' || !(owner && snapshottedVolumes(owner.record).includes(volume));
+    return neverExpires ? all : history;
   };
   const snapshots = visible
     .filter(isSelected)
@@ -65,7 +67,9 @@ export async function selectSnapshotsToDelete(
   const missing = request.snapshots.find(
     (typed) => !snapshots.some(({ parsed }) => isNamed(parsed.name, typed)),
   );
-  if (missing !== undefined) throw notFoundError(`snapshot ${missing}${app && ` of ${app}`}`, failures);
+  // Snapshots of the history may expire while the user confirms their deletion.
+  if (missing !== undefined && !history)
+    throw notFoundError(`snapshot ${missing}${app && ` of ${app}`}`, failures);
   const isOwnApp = record !== undefined && (!tenant || record.owner === tenant.name);
   if (visible.length === 0 && !isOwnApp)
     throw notFoundError(`snapshot of ${app || `volume ${request.volumes.join(' or ')}`}`, failures);
@@ -77,14 +81,15 @@ export async function selectSnapshotsToDelete(
 export const isInProjectOf = (app: string, volume: string): boolean =>
   volume.startsWith(`${projectOf(app)}_`);
 
-function assertValidRequest({ app, snapshots, all, volumes }: DeleteSnapshotsRequest): void {
+function assertValidRequest({ app, snapshots, all, history, volumes }: DeleteSnapshotsRequest): void {
   volumes.forEach(assertVolumeName);
-  const isValid = all
-    ? snapshots.length === 0 && (app !== '' || volumes.length > 0)
-    : snapshots.length > 0 && volumes.length === 0;
+  const isValid =
+    all || (history && snapshots.length === 0)
+      ? snapshots.length === 0 && (app !== '' || volumes.length > 0)
+      : snapshots.length > 0 && volumes.length === 0;
   if (isValid) return;
   throw new CoveyError('invalid', 'The snapshots to delete are not specified, or in more than one way.', {
-    hint: 'Name the snapshots, or use `--all` with an app or with `--volume`.',
+    hint: 'Name the snapshots, or use `--all` or `--history` with an app or with `--volume`.',
   });
 }
 

@@ -1,4 +1,5 @@
-import { mkdir } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { NO_LIMITS } from '../../../../src/access/people.ts';
@@ -226,4 +227,43 @@ it.each([
 ])('rejects the request %j', async (request) => {
   const { remove } = await setUp([]);
   await expect(remove(request)).rejects.toMatchObject({ code: 'invalid' });
+});
+
+describe('the space of a deleted file', () => {
+  it('is counted once, without the data that the volume still has', async () => {
+    const MIB = 1024 ** 2;
+    const { store } = await openNode([]);
+    const file = (name: string) => join(store.volumePath('shop_data'), name);
+    const measure = async () => {
+      const request = { project: 'shop', volumes: [], images: [], withSpace: true };
+      const handler = nodeSnapshotsHandler({ store, engine: {} as never });
+      return (await handler(request as never, { signal, caller: operator })).space;
+    };
+    await store.create('shop_data');
+    for (const [name, size] of Object.entries({ early: 4, staying: 1, late: 2 })) {
+      await writeFile(file(name), randomBytes(size * MIB));
+      await store.snapshot('shop_data');
+    }
+    expect(await measure()).toEqual({ shop_data: 0 });
+    for (const name of ['early', 'late']) await rm(file(name));
+    expect(await measure()).toEqual({ shop_data: 6 * MIB });
+    await store.remove('shop_data');
+    expect(await measure()).toEqual({ shop_data: 7 * MIB });
+  });
+
+  it('is freed by the commands that the refusal of the newest snapshot names', async () => {
+    const onlyCopies = [at(1, 'undone'), at(1, '', 'shop_dropped')];
+    const { remove, expectOnBoth } = await setUp([at(1), at(2), at(3), ...onlyCopies]);
+    await expect(remove({ snapshots: [at(3)] })).rejects.toMatchObject({
+      hint: expect.stringMatching(/`covey snapshot create shop`.*`covey snapshot remove shop --history`/),
+    });
+    await remove({ app: 'shop', history: true });
+    await expectOnBoth([at(3), ...onlyCopies]);
+  });
+
+  it('is freed even if a confirmed snapshot has expired during the prompt', async () => {
+    const { remove, expectOnBoth } = await setUp([at(2), at(3)]);
+    await remove({ app: 'shop', snapshots: [at(1), at(2)], history: true });
+    await expectOnBoth([at(3)]);
+  });
 });

@@ -56,7 +56,7 @@ function createNode(fields: object = {}) {
     kv.entries.set(key, { key, value, session: 'session', modifyIndex: 1, createIndex: 1 });
   };
   const view = async () => ({ apps: (await loadRecords(kv, signal)).readable }) as unknown as ClusterView;
-  return { docker, state, temporary, runs, admit, start, lock, setRecord, view };
+  return { kv, docker, state, temporary, runs, admit, start, lock, setRecord, view };
 }
 
 test.each([
@@ -159,4 +159,23 @@ test.each<[string, (node: TestNode) => unknown, string, string]>([
   const node = createNode();
   prepare(node);
   await expect(node.admit()).rejects.toMatchObject({ code, message: expect.stringContaining(text) });
+});
+
+test('admits a run during a deploy only once the deploy gives way', async () => {
+  const { kv, admit } = createNode();
+  const key = lockKey('shop');
+  const lock = (givesWay: boolean) => {
+    const value = JSON.stringify({
+      node: 'n1',
+      operation: 'deploy',
+      requestId: 'r1',
+      since: 'now',
+      givesWay,
+    });
+    kv.entries.set(key, { key, value, session: 'session', modifyIndex: 1, createIndex: 1 });
+  };
+  lock(false);
+  await expect(admit()).rejects.toMatchObject({ code: 'locked' });
+  lock(true);
+  await expect(admit()).resolves.toMatchObject({ name: 'shop' });
 });
