@@ -166,9 +166,9 @@ describe('parseContainer', () => {
       },
     },
     Mounts: [
-      { Type: 'volume', Source: '/var/lib/v', RW: true },
-      { Type: 'bind', Source: '/deploy/foo-1/conf', RW: false },
-      { Type: 'tmpfs', Source: '', RW: true },
+      { Type: 'volume', Source: '/var/lib/v', Destination: '/v', RW: true },
+      { Type: 'bind', Source: '/deploy/foo-1/conf', Destination: '/conf', RW: false },
+      { Type: 'tmpfs', Source: '', Destination: '/tmp', RW: true },
     ],
     HostConfig: { RestartPolicy: { Name: 'unless-stopped' } },
     NetworkSettings: {
@@ -245,8 +245,8 @@ describe('parseContainer', () => {
       image: 'foo-web',
       imageId: 'sha256:1',
       mounts: [
-        { volume: true, source: '/var/lib/v', writable: true },
-        { volume: false, source: '/deploy/foo-1/conf', writable: false },
+        { volume: true, source: '/var/lib/v', target: '/v', writable: true },
+        { volume: false, source: '/deploy/foo-1/conf', target: '/conf', writable: false },
       ],
     });
   });
