@@ -8,7 +8,3 @@ export const deployCommandOf = ({ repo_url: repo, branch }: { repo_url: string; 
 /** Returns one command for all snapshots. Separate ones would start the app with only a part of its data. */
 export const restoreCommandOf = (app: string, snapshots: readonly string[]): string =>
   `covey snapshot restore ${shellQuote(app)} ${snapshots.map((name) => `--snapshot ${shellQuote(name)}`).join(' ')}`;
-
-/** Returns how to free the space of files that an app has deleted and its snapshots still have. */
-export const freeSnapshotSpaceAdvice = (app: string): string =>
-  `To free the space of deleted files, run \`covey snapshot create ${shellQuote(app)}\`, and wait for the next replication if the app has a slave. Then delete the earlier snapshots with \`covey snapshot remove ${shellQuote(app)} --history\`.`;

@@ -1,9 +1,6 @@
-import { parseMoment } from '../../app/moment.ts';
+import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import { formatAge, MINUTE_MS } from '../../lib/durations.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { isReplicationSnapshot } from '../../volumes/sets.ts';
-import { bySnapshotDate, parseSnapshotName, type SnapshotName } from '../../volumes/snapshot-name.ts';
 import { formatTable, formatUtcTime } from '../output.ts';
 import type { Prompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
@@ -11,11 +8,8 @@ import type { CliSession } from '../session.ts';
 /** This many of the latest snapshots of users and operations are offered, however close they are. */
 const MAX_REQUESTED_CHOICES = 3;
 
-interface TimeChoice {
-  /** In Unix milliseconds. */
-  at: number;
-  isPeriodic: boolean;
-}
+/** Matches the start of a time or an age. The peer validates the rest. */
+const TIME_START = /^\d+[-smhd]/;
 
 /**
  * Asks which snapshots to restore, and returns the value for `--at`. It is empty for the newest ones,
@@ -30,52 +24,46 @@ export async function askForRestoreTime(
   const reply = await connection.call(clusterMethods.Snapshots, { app }, { signal });
   const isSelected = (full: string) =>
     volumes.length === 0 || volumes.some((typed) => full === typed || full.endsWith(`_${typed}`));
-  const snapshots = reply.snapshots
-    .filter(({ kind, volume }) => kind !== 'unfinished' && isSelected(volume))
-    .flatMap(({ name }) => parseSnapshotName(name) ?? []);
+  const snapshots = reply.snapshots.filter(({ kind, volume }) => kind === 'plain' && isSelected(volume));
   const now = Date.now();
   const choices = timeChoicesOf(snapshots, now);
   if (choices.length < 2) return '';
 
   const question = `Type a number from 1 to ${choices.length}, a time in UTC, or an age such as 10m: `;
-  let introduction = `A snapshot from after a mistake contains that mistake. Choose one from before it:\n${choicesTable(choices, now)}`;
-  for (;;) {
-    const answer = await prompt(`${introduction}\n${question}`);
+  const advice = 'A snapshot from after a mistake contains that mistake. Choose one from before it:';
+  let answer = await prompt([advice, choicesTable(choices, now), question].join('\n'));
+  while (!TIME_START.test(answer)) {
     const choice = choices[Number(answer) - 1];
     if (choice) return choice === choices[0] ? '' : new Date(choice.at).toISOString();
-    try {
-      parseMoment(answer, now);
-      return answer;
-    } catch (thrown) {
-      introduction = asCoveyError(thrown).message;
-    }
+    answer = await prompt(question);
   }
+  return answer;
 }
 
-/** Returns a short list, newest first, in which each periodic snapshot is at least twice as old as the last. */
-function timeChoicesOf(snapshots: readonly SnapshotName[], now: number): TimeChoice[] {
-  const choices: TimeChoice[] = [];
-  const plain = snapshots.filter(({ kind }) => kind === 'plain').sort((a, b) => bySnapshotDate(b, a));
-  for (const snapshot of plain) {
-    const at = Math.floor((snapshot.at ?? 0) / 1000);
-    const isPeriodic = isReplicationSnapshot(snapshot);
+/**
+ * Returns a short list from the newest snapshot to the oldest. Each periodic one in between is at
+ * least twice as old as the previous entry.
+ */
+function timeChoicesOf(oldestFirst: readonly HeldSnapshot[], now: number): HeldSnapshot[] {
+  const choices: HeldSnapshot[] = [];
+  for (const snapshot of oldestFirst.toReversed()) {
+    const { at, periodic } = snapshot;
     const last = choices.at(-1);
     if (last?.at === at) continue;
     const isFarEnough = last === undefined || last.at - at >= Math.max(now - last.at, MINUTE_MS);
-    const requestedCount = choices.filter((each) => !each.isPeriodic).length;
-    const isOldest = snapshot === plain.at(-1);
-    if (isFarEnough || isOldest || (!isPeriodic && requestedCount < MAX_REQUESTED_CHOICES))
-      choices.push({ at, isPeriodic });
+    const requestedCount = choices.filter((each) => !each.periodic).length;
+    if (isFarEnough || snapshot === oldestFirst[0] || (!periodic && requestedCount < MAX_REQUESTED_CHOICES))
+      choices.push(snapshot);
   }
   return choices;
 }
 
-function choicesTable(choices: readonly TimeChoice[], now: number): string {
-  const rows = choices.map(({ at, isPeriodic }, index) => [
+function choicesTable(choices: readonly HeldSnapshot[], now: number): string {
+  const rows = choices.map(({ at, periodic }, index) => [
     String(index + 1),
     formatUtcTime(at),
     formatAge(now - at),
-    isPeriodic ? 'replication or a schedule' : 'a user or an operation',
+    periodic ? 'periodic' : 'plain',
   ]);
-  return formatTable(['#', 'DATE', 'AGE', 'CREATED BY'], rows, '');
+  return formatTable(['#', 'DATE', 'AGE', 'KIND'], rows, '');
 }

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
-import { freeSnapshotSpaceAdvice } from '../../app/suggested-commands.ts';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../generated/covey/v1/SnapshotsReply.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
+import { freeSnapshotSpaceAdvice } from '../../lib/snapshot-space-text.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';

@@ -10,6 +10,7 @@ import type { HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import { asCoveyError, CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import {
   bySnapshotDate,
   newestSnapshotOf,
@@ -161,6 +162,7 @@ export function snapshotRowsOf({ node, snapshots, unfinished }: MasterSnapshots)
     kind,
     mark: parsed.mark ?? '',
     newest: newest.has(parsed.name),
+    periodic: isReplicationSnapshot(parsed),
     parsed,
   });
   return [

@@ -106,7 +106,9 @@ describe('snapshot commands', () => {
     const timeOf = (minutes: number) => new Date(now - minutes * 60_000).toISOString();
     const snapshots = [600, 61, 60, 1].map((minutes) => ({
       volume: 'shop_db',
-      name: `shop_db@${timeOf(minutes).replace('Z', '000')}`,
+      at: Date.parse(timeOf(minutes)),
+      kind: 'plain',
+      periodic: true,
     }));
     const { served, requests } = await startRestorePeer(snapshots);
     async function restore(choice: string, ...flags: string[]) {

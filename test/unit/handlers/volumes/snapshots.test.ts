@@ -65,6 +65,7 @@ describe('the snapshot list of an app', () => {
       kind: 'aside',
       mark: 'before-restore',
       newest: false,
+      periodic: false,
     });
     expect(problems).toEqual(['n3: The node is not alive: Consul reports it as "failed".']);
     expect(queries[0]).toEqual({ project: 'shopmasterddb14', volumes: ['elsewhere'] });
