@@ -100,7 +100,8 @@ it('the suggested commands free the space of a deleted file', async () => {
 
 it("a preview on a node deploys the user's directory", async () => {
   const output = await inProject(`echo three > release; covey app preview ${APP} . --json`);
-  const [, preview = ''] = /"outcome":\s*\{\s*"app":\s*"([^"]+)"/.exec(output) ?? [];
+  const outcomeLine = output.split('\n').find((line) => line.includes('"outcome":'));
+  const preview = JSON.parse(outcomeLine ?? output).outcome.app;
   expect(await record(preview)).toHaveProperty('trial');
   try {
     expect(await laptop.covey('', 'exec', preview, '--', 'cat', '/release')).toContain('three');
