@@ -32,11 +32,17 @@ export function mayCallStaleAddress(caller: string, server: string, app: Running
   return containersOf(server).some((each) => !callers.every((other) => keepsAddressFor(each, other)));
 }
 
-/** Whether `caller` depends on `server`, or may call a `server` that only other services can reach. */
+/**
+ * Whether `caller` depends on `server`, may forward its own clients' requests to it, or may call a `server`
+ * that only other services can reach.
+ */
 export function isKnownCaller(caller: string, server: string, app: RunningApp): boolean {
   const { model } = app.next;
-  const isRouted = isOnClusterNetwork(model, model.services[server] ?? {});
-  return mayCall(caller, server, app) && (!isRouted || dependenciesOf(model, caller).includes(server));
+  const isRouted = (name: string) => isOnClusterNetwork(model, model.services[name] ?? {});
+  return (
+    mayCall(caller, server, app) &&
+    (!isRouted(server) || isRouted(caller) || dependenciesOf(model, caller).includes(server))
+  );
 }
 
 /** A running service may call each service on its networks, except those that depend on it. */
