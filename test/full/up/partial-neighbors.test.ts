@@ -27,18 +27,20 @@ if (BROKEN) {
 process.on('SIGTERM', () => process.exit(0));
 `;
 
-const composeFile = ({ save = '3600 1', filler = '', extra = '' } = {}) => `
+const composeFile = ({ save = '3600 1', filler = '', cache = '', proxy = '' } = {}) => `
 services:
   proxy:
     build: image
     command: [nginx, -g, "daemon off;"]
     volumes: [./nginx.conf:/etc/nginx/nginx.conf:ro]
     depends_on: [web]
+    ${proxy}
   cache:
     build: image
     command: [redis-server, --requirepass, pass, --dir, /data, --save, "${save}"]
     expose: [6379]
     volumes: [cache:/data]
+    ${cache}
   web:
     image: node:24-trixie-slim
     command: [node, /web.js]
@@ -51,7 +53,6 @@ services:
     command: [sleep, infinity]
     volumes: [./shared:/shared:ro]
 ${filler}
-${extra}
 volumes:
   cache:
 `;
@@ -72,10 +73,10 @@ async function deployBrokenRelease(): Promise<string> {
   return all;
 }
 
-async function expectRedisNotRestored(reachable: string): Promise<void> {
+async function expectRedisNotRestored(writers: string): Promise<void> {
   await redis('del', 'from-broken');
   const started = await startOf('cache');
-  expect(await deployBrokenRelease()).toContain(`because clients could still reach ${reachable}.`);
+  expect(await deployBrokenRelease()).toContain(`because ${writers} may have written to it.`);
   expect([await redis('exists', 'from-broken'), await startOf('cache')]).toEqual(['1', started]);
 }
 
@@ -120,37 +121,36 @@ it('has also replaced the service that reads the files of the changed one', asyn
   expect(await covey('exec', APP, 'files', '--', 'cat', '/shared/page')).toBe('second');
 });
 
+it('does not restore the data while any other program keeps running', () =>
+  expectRedisNotRestored('filler, proxy'));
+
+/** With this setting, a broken release replaces everything but Redis. */
+const proxy = `environment: {BROKEN: "\${BROKEN:-}"}`;
+
 it('restores a kept Redis without losing the writes that it had only in memory', async () => {
+  await laptop.write(APP, { 'compose.yaml': composeFile({ proxy }) });
+  await covey('up', '--yes');
+  await redis('del', 'from-broken');
   await redis('set', 'confirmed', 'yes');
   await deployBrokenRelease();
   expect([await redis('get', 'confirmed'), await redis('exists', 'from-broken')]).toEqual(['yes', '0']);
 });
 
-it("restores the data until another project calls a kept container on the proxies' network", async () => {
-  await startOtherClient('cluster_default');
-  expect(await deployBrokenRelease()).not.toContain('did not restore');
-  const call = `exec 3<> /dev/tcp/${APP}-proxy-1/80 && printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3 && cat <&3`;
-  expect(await must('node1', 'docker', 'exec', OTHER_CLIENT, 'bash', '-c', call)).toContain('second');
-  await expectRedisNotRestored('proxy');
-});
-
 it('does not restore a kept Redis that another project can write to', async () => {
   await startOtherClient(`${APP}_default`);
-  await expectRedisNotRestored('cache, filler, proxy');
+  await expectRedisNotRestored('cache');
 });
 
-it.each([
-  ['a loopback port', 'ports: ["127.0.0.1:16379:6379"]'],
-  ["the host's network", 'network_mode: host'],
-])('does not restore a kept Redis if a kept service has %s', async (_, setting) => {
-  const extra = `  direct: {build: image, init: true, command: [sleep, infinity], ${setting}}`;
-  await laptop.write(APP, { 'compose.yaml': composeFile({ extra }) });
+it('does not restore a kept Redis that has a loopback port', async () => {
+  await laptop.write(APP, {
+    'compose.yaml': composeFile({ proxy, cache: 'ports: ["127.0.0.1:16379:6379"]' }),
+  });
   await covey('up', '--yes');
-  await expectRedisNotRestored('direct');
+  await expectRedisNotRestored('cache');
 });
 
 it('leaves a Redis without persistence running, and says that its volume is not restored', async () => {
-  await laptop.write(APP, { 'compose.yaml': composeFile({ save: '' }) });
+  await laptop.write(APP, { 'compose.yaml': composeFile({ proxy, save: '' }) });
   await covey('up', '--yes');
   await redis('set', 'volatile', 'yes');
   const started = await startOf('cache');

@@ -11,6 +11,9 @@ const MARKS = '.marks';
 /** Compose's and covey's own labels name the release that has created a container. */
 const RELEASE_FACT = /^Config\.Labels\.(com\.docker\.compose\.|covey\.)|^Config\.Image$|^time /;
 
+/** Docker chooses the subnet. The projects declare addresses only in 10.213.0.0/16. */
+const ASSIGNED_ADDRESS = /^joined (?!10\.213\.).+/;
+
 /** Omits the facts that may depend on an app's past, including the files in its volumes. */
 function lastingFacts(facts: Facts): Facts {
   const volumes = Object.entries(facts).flatMap(([key, value]) =>
@@ -22,7 +25,10 @@ function lastingFacts(facts: Facts): Facts {
   };
   const lasting = Object.entries(facts).filter(([key]) => !RELEASE_FACT.test(key) && !isData(key));
   return Object.fromEntries(
-    lasting.map(([key, value]) => [key, value.replace(/\/deploy\/[^/]+/g, 'RELEASE')]),
+    lasting.map(([key, value]) => [
+      key,
+      value.replace(/\/deploy\/[^/]+/g, 'RELEASE').replace(ASSIGNED_ADDRESS, 'joined fixed'),
+    ]),
   );
 }
 
@@ -47,7 +53,7 @@ export function editedApp(laptop: Laptop, node: string, name: string) {
 
   async function deploy(project: GeneratedProject, flags: string[] = [], exitCode = 0): Promise<string[]> {
     await writeProject(laptop.pathOf(name), project);
-    return covey(['up', '--yes', ...flags], exitCode);
+    return covey(['up', '--yes', '--name', name, ...flags], exitCode);
   }
 
   return {
