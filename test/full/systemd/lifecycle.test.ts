@@ -187,7 +187,8 @@ it('the watchdog freezes an app whose Docker has crashed, and its slave takes ov
   await shell(master, `${BREAK_DOCKER}; systemctl kill --kill-who main --signal KILL docker`);
   await expect.poll(masterOnSlave, WAIT).toBe(slave);
   await expect.poll(() => requestSite(request), WAIT).toMatchObject({ status: 200 });
-  expect(Date.now() - crashedAt).toBeLessThan(60_000);
+  // The later tests need the repair below.
+  expect.soft(Date.now() - crashedAt).toBeLessThan(60_000);
   expect(await shell(master, `cat /run/covey/watchdog/docker; ${LIST_UNFROZEN_POSTGRES}`)).toBe('crashed');
   await shell(master, REPAIR_DOCKER);
   await expectHealthy();
