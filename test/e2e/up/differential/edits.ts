@@ -15,7 +15,7 @@ import {
 /** The variable that `covey env set` changes. The service `s1` uses it. */
 export const EDITED_VARIABLE = 'EDITED';
 
-export type Action =
+type Action =
   /** After a `failure` or a `rollback`, the sequence continues from the project before it. */
   | { kind: 'deploy' | 'failure' | 'rollback'; project: GeneratedProject; edits: string[] }
   | { kind: 'variable'; value: string }
