@@ -11,6 +11,9 @@ const MARKS = '.marks';
 /** Compose's and covey's own labels name the release that has created a container. */
 const RELEASE_FACT = /^Config\.Labels\.(com\.docker\.compose\.|covey\.)|^Config\.Image$|^time /;
 
+/** A mount of the project's directory shows the files that covey generates for each release. */
+const GENERATED_FILE = /^content .*\/covey\.(compose|values)\.yml$/;
+
 /** Docker chooses the subnet. The projects declare addresses only in 10.213.0.0/16. */
 const ASSIGNED_ADDRESS = /^joined (?!10\.213\.).+/;
 
@@ -23,7 +26,9 @@ function lastingFacts(facts: Facts): Facts {
     const [, path] = /^(?:content|owner|mode|writable) (.*)/.exec(key) ?? [];
     return volumes.some((volume) => `${path}/`.startsWith(`${volume}/`));
   };
-  const lasting = Object.entries(facts).filter(([key]) => !RELEASE_FACT.test(key) && !isData(key));
+  const lasting = Object.entries(facts).filter(
+    ([key]) => !RELEASE_FACT.test(key) && !GENERATED_FILE.test(key) && !isData(key),
+  );
   return Object.fromEntries(
     lasting.map(([key, value]) => [
       key,
