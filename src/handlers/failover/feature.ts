@@ -77,7 +77,7 @@ export function failoverFeature(
   let fault: NodeFault | undefined;
   const unsent = new Set<string>();
   const dockerStopping = new AbortController();
-  const isDockerStopped = () => lease.watchdog.dockerState() === 'stopped';
+  const dockerState = () => lease.watchdog.dockerState();
   function publishFault(): void {
     // A full store is already in the node's load, and must not make the node unreachable.
     if (fault === undefined || fault.part === 'space') gossip.publish('fault', new Map());
@@ -167,7 +167,7 @@ export function failoverFeature(
           return state && publishedFactsOf(state).load;
         };
         const probeStore = createStoreProbe(store.root, engine.logger, signal);
-        const sources = { docker, isDockerStopped, probeStore, isStoreFull: () => isStoreFull(ownLoad()) };
+        const sources = { docker, dockerState, probeStore, isStoreFull: () => isStoreFull(ownLoad()) };
         return watchNodeFault({ ...sources, onChange, time: sinceBootClock, logger: engine.logger }, signal);
       },
       handovers: async (signal) => {
@@ -189,7 +189,7 @@ export function failoverFeature(
         poll(() => presence.observe(performance.now()), { intervalMs: OBSERVE_INTERVAL_MS }, signal),
     },
     beforeStop: async () => {
-      if (!isDockerStopped()) return;
+      if (dockerState() !== 'stopped') return;
       dockerStopping.abort();
       await releaseStoppedApps({ ...handoverDeps, docker });
     },

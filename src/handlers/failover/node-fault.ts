@@ -23,6 +23,9 @@ const CHECK_INTERVAL_MS = 2_000;
  */
 const CHECKS_UNTIL_STUCK = 15;
 
+/** A Docker that has crashed is not just slow. It only gets the time for a restart. */
+const CHECKS_AFTER_CRASH = 6;
+
 /** A store is often full only until BTRFS has freed the space of deleted files. */
 const CHECKS_UNTIL_FULL = 10;
 
@@ -33,8 +36,8 @@ const STORE_FAILURES: Partial<Record<StoreCondition, string>> = {
 
 interface NodeFaultDeps {
   docker: Pick<Engine, 'ping'>;
-  /** Returns true while an operator or an upgrade has stopped Docker. */
-  isDockerStopped(): boolean;
+  /** Returns why Docker is not running, if systemd has reported that. */
+  dockerState(): 'stopped' | 'crashed' | undefined;
   /** See `createStoreProbe`. */
   probeStore(): StoreCondition;
   isStoreFull(): boolean;
@@ -74,7 +77,7 @@ export async function watchNodeFault(deps: NodeFaultDeps, signal: AbortSignal): 
 
   function findFault(store: StoreCondition): NodeFault | undefined {
     const isStoreHanging = stalled.checks >= CHECKS_UNTIL_STUCK;
-    if (docker.checks >= CHECKS_UNTIL_STUCK)
+    if (docker.checks >= (deps.dockerState() === 'crashed' ? CHECKS_AFTER_CRASH : CHECKS_UNTIL_STUCK))
       return { part: 'docker', cause: 'Docker is not responding', since: docker.since, isStoreHanging };
     if (isStoreHanging)
       return {
@@ -94,7 +97,7 @@ export async function watchNodeFault(deps: NodeFaultDeps, signal: AbortSignal): 
     const store = deps.probeStore();
     stalled = extend(stalled, store === 'stalled');
     full = extend(full, deps.isStoreFull());
-    if (deps.isDockerStopped()) docker = noStreak();
+    if (deps.dockerState() === 'stopped') docker = noStreak();
     const fault = findFault(store);
     if (last === null || fault?.cause !== last?.cause || fault?.isStoreHanging !== last?.isStoreHanging) {
       if (fault) logger.error({ reason: dockerError }, `This node cannot run apps: ${fault.cause}`);

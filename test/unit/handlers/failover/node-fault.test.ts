@@ -4,7 +4,7 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StoreCondition } from '../../../../src/volumes/store-probe.ts';
 
 interface Machine {
-  isStopped?: boolean;
+  dockerState?: 'stopped' | 'crashed';
   checkMs?: number;
   store?: (now: number) => StoreCondition;
   isFull?: (now: number) => boolean;
@@ -12,7 +12,7 @@ interface Machine {
 
 /** Returns the reported faults with their times, for two minutes in which each check takes `checkMs`. */
 async function watch(ping: (now: number) => Promise<void>, machine: Machine = {}) {
-  const { isStopped = false, checkMs = 2_000, store = () => 'working', isFull = () => false } = machine;
+  const { dockerState, checkMs = 2_000, store = () => 'working', isFull = () => false } = machine;
   const finished = new AbortController();
   const reports: string[] = [];
   let now = 0;
@@ -24,7 +24,7 @@ async function watch(ping: (now: number) => Promise<void>, machine: Machine = {}
   await watchNodeFault(
     {
       docker: { ping: () => ping(now) },
-      isDockerStopped: () => isStopped,
+      dockerState: () => dockerState,
       probeStore: () => store(now),
       isStoreFull: () => isFull(now),
       onChange: (fault) => reports.push(`${now / 1_000} ${fault?.part ?? 'none'}`),
@@ -51,7 +51,12 @@ it('reports a Docker that is down, until it is back', async () => {
 
 it('ignores a Docker that is slow or restarts, and a deliberate stop of any length', async () => {
   expect(await watch(refuseUntil(26_000))).toEqual(['0 none']);
-  expect(await watch(hang, { isStopped: true })).toEqual(['0 none']);
+  expect(await watch(hang, { dockerState: 'stopped' })).toEqual(['0 none']);
+});
+
+it('reports a Docker that has crashed sooner, unless systemd restarts it', async () => {
+  expect(await watch(refuseUntil(Infinity), { dockerState: 'crashed' })).toEqual(['0 none', '12 docker']);
+  expect(await watch(refuseUntil(8_000), { dockerState: 'crashed' })).toEqual(['0 none']);
 });
 
 it('gives Docker more time if the peer is slow too', async () => {
