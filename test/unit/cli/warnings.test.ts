@@ -44,7 +44,9 @@ it('groups the warnings of a plan by reason, and prints a shared fix once', asyn
 });
 
 it('prints the fix of streamed warnings after the last one that shares it', async () => {
-  const step = { step: { node: 'n1', title: 'stop', state: 'DONE', percent: 100, detail: '' } };
+  const step = {
+    step: { id: 'stop@n1', node: 'n1', title: 'stop', state: 'DONE', percent: 100, detail: '' },
+  };
   const warnings = [streamed(local('a')), streamed(local('b'))];
   const lines = ['warning: a stays.', 'warning: b stays.', 'fix: Replicate it.'];
   expect(await printed([warnings])).toEqual(lines);
