@@ -65,6 +65,8 @@ export async function verifyingNode(
     containers: async () => docker.containers,
     volumes: async () => [],
     containersByNetwork: async () => new Map(),
+    projectNetworks: async () => [],
+    startContainer: async () => undefined,
     removeNetworks: async (project: string) => void docker.removed.push(project),
     removeContainer: async () => {
       copy.text = undefined;
@@ -92,6 +94,7 @@ export async function verifyingNode(
     };
     const rest = {
       networks: { [COPY_PROJECT]: '127.0.0.1' },
+      endpoints: { [COPY_PROJECT]: { aliases: ['web'] } },
       mounts: [],
       restarts: 0,
       startedAt: new Date(),
@@ -116,7 +119,9 @@ export async function verifyingNode(
     store,
     secrets,
     logger,
-    compose: { up } as unknown as Parameters<typeof createCopyRunner>[0]['compose'],
+    compose: { up, withSecrets: (_dir, _project, work) => work() } as unknown as Parameters<
+      typeof createCopyRunner
+    >[0]['compose'],
     regainImage: async () => false,
     health: { timeout: 10_000, steady: 0 },
   });
