@@ -257,20 +257,26 @@ interface HistoryTarget {
  * Updates an app's history within a short timeout, and never rejects. Returns whether the app had
  * no history before. `key` selects another list in the same format.
  */
-export async function updateHistory(
+export async function updateHistory(...[target, change]: Parameters<typeof writeHistory>): Promise<boolean> {
+  try {
+    return await writeHistory(target, change);
+  } catch (thrown) {
+    const { logger, app } = target;
+    logger.warn({ app }, `Cannot add the operation to the history: ${asCoveyError(thrown).message}`);
+  }
+  return false;
+}
+
+/** Like `updateHistory`, but rejects with the errors of `Kv`. A write that fails may have been applied. */
+export async function writeHistory(
   { kv, logger, app, guard, key = `${OPERATIONS_PREFIX}${app}` }: HistoryTarget & { key?: string },
   change: (history: readonly PastOperation[]) => PastOperation[],
 ): Promise<boolean> {
   const signal = timeoutSignal(HISTORY_TIMEOUT_MS);
-  try {
-    const update = (entry: KvEntry | undefined) =>
-      formatOperations(change(entry ? parseHistoryOrEmpty(key, entry.value, logger) : []));
-    const options = { signal, others: guard && [guard], rejectedError: () => lockLostError(app) };
-    return (await updateKey(kv, key, update, options)) === undefined;
-  } catch (thrown) {
-    logger.warn({ app }, `Cannot add the operation to the history: ${asCoveyError(thrown).message}`);
-  }
-  return false;
+  const update = (entry: KvEntry | undefined) =>
+    formatOperations(change(entry ? parseHistoryOrEmpty(key, entry.value, logger) : []));
+  const options = { signal, others: guard && [guard], rejectedError: () => lockLostError(app) };
+  return (await updateKey(kv, key, update, options)) === undefined;
 }
 
 /** Parses a history. An unreadable one is logged and replaced with an empty one. */

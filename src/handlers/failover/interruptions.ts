@@ -9,10 +9,12 @@ import { isAppStopped } from '../../app/stopped.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { NodeLease } from '../../cluster/node-lease.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
-import { updateHistory } from '../../engine/operations/log.ts';
+import { writeHistory } from '../../engine/operations/log.ts';
 import type { LeaseInterruption } from '../../lease/enforcer.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { retry } from '../../lib/retry.ts';
+import { STALL_LIMIT_MS } from '../../lib/stalls.ts';
 import type { FactPublisher } from '../../observed/node-facts.ts';
 import type { ProblemSource } from '../feature.ts';
 
@@ -36,6 +38,9 @@ export async function reportInterruptions(deps: InterruptionDeps, signal: AbortS
   }
 }
 
+/** A pause of this node often makes Consul elect another leader, which fails the first requests. */
+const HISTORY_RETRIES = { intervalMs: 500, timeoutMs: STALL_LIMIT_MS };
+
 /** Never throws. An app that has failed over gets no entry, because its history has the failover. */
 async function addToHistory(
   { node, kv, logger }: InterruptionDeps,
@@ -43,12 +48,13 @@ async function addToHistory(
   { since, until, isKilled }: Required<LeaseInterruption>,
   signal: AbortSignal,
 ): Promise<void> {
-  try {
+  const id = randomUUID();
+  async function add(): Promise<void> {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal });
     const record = entry && parseRecord(app, entry.value);
     if (record?.master !== node || isAppStopped(record)) return;
     const interruption: PastOperation = {
-      id: randomUUID(),
+      id,
       operation: 'lease expired',
       by: `covey on ${node}`,
       coordinator: node,
@@ -61,7 +67,15 @@ async function addToHistory(
         ? `covey stopped the app because ${node} had lost its lease, and has started it again.`
         : `covey paused the app for ${formatDuration(Math.max(until - since, 1_000))}, because ${node} could not renew its lease in time. No container was restarted.`,
     };
-    await updateHistory({ kv, logger, app }, (history) => withOperation(history, interruption));
+    await writeHistory({ kv, logger, app }, (history) =>
+      withOperation(
+        history.filter((each) => each.id !== id),
+        interruption,
+      ),
+    );
+  }
+  try {
+    await retry(add, HISTORY_RETRIES, signal);
   } catch (thrown) {
     logger.warn({ app }, `Cannot add the app's pause to its history: ${asCoveyError(thrown).message}`);
   }
