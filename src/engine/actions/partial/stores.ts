@@ -99,8 +99,11 @@ export async function readTransactionCounters(
   const signal = AbortSignal.any([stepSignal, timeoutSignal(QUERY_TIMEOUT_MS)]);
   const argv = ['sh', '-c', QUERY_SCRIPT, TRANSACTION_COUNTER_SQL];
   const entries = containers.filter(isPostgres).map(async (container) => {
-    // Without a counter, the database counts as changed.
-    const counter = (await outputOf(engine, container, argv, signal).catch(() => undefined))?.trim() ?? '';
+    const output = await outputOf(engine, container, argv, signal).catch(() => {
+      stepSignal.throwIfAborted();
+      return undefined; // A slow query must not fail the deploy. The database then counts as changed.
+    });
+    const counter = output?.trim() ?? '';
     return /^\d+:\d+:$/.test(counter) ? [[container.id, counter] as const] : [];
   });
   return Object.fromEntries((await Promise.all(entries)).flat());

@@ -22,7 +22,6 @@ interface SetOptions extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'si
 
 /** Creates the snapshot sets of the apps on this node. See volumes/sets.ts. */
 export interface SnapshotSets extends SnapshotSetSteps, Pick<FreezeBudget, 'restMs'> {
-  create(app: string, volumes: readonly string[], options: SetOptions): Promise<Record<string, string>>;
   /** Returns the volumes that exist, or that were lost. Omits those that were never created. */
   createdVolumes(volumes: readonly string[]): Promise<string[]>;
   /**

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { prepareKeptData } from '../../../../src/engine/actions/partial/kept-data.ts';
-import { isConfinedToApp } from '../../../../src/engine/actions/partial/stores.ts';
+import { isConfinedToApp, readTransactionCounters } from '../../../../src/engine/actions/partial/stores.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const DATABASE = {
   name: 'shop-db-1',
@@ -38,4 +39,11 @@ it.each([
   expect(isConfinedToApp({ dir: '/deploy/shop', model: { services: { db }, networks } }, 'db')).toBe(
     expected,
   );
+});
+
+it('a failed query gives no transaction counter, but a cancelled step fails', async () => {
+  const engine = { exec: () => Promise.reject(new CoveyError('unavailable', 'Docker did not respond.')) };
+  expect(await readTransactionCounters(engine, [DATABASE], new AbortController().signal)).toEqual({});
+  const cancelled = AbortSignal.abort(new Error('cancelled'));
+  await expect(readTransactionCounters(engine, [DATABASE], cancelled)).rejects.toThrow('cancelled');
 });
