@@ -90,12 +90,13 @@ async function runSequence(node: string, { first, actions }: Sequence, expect: E
 }
 
 const seeds = Array.from({ length: ROUNDS }, (_, round) => FIRST_SEED + round);
-const batches = [...Map.groupBy(seeds, (_, index) => Math.floor(index / NODES.length)).values()];
+const lanes = [...Map.groupBy(seeds, (seed) => seed % NODES.length)];
 
-describe.for(batches)('from seed %i', (batch) => {
-  for (const seed of batch)
-    it.concurrent(`the edits of seed ${seed} have the result of a first deploy`, async ({ expect }) => {
-      const lane = seed % NODES.length;
+describe.concurrent.for(lanes)('in lane %i', ([lane, seedsOfLane]) => {
+  for (const seed of seedsOfLane)
+    it(`the edits of seed ${seed} have the result of a first deploy`, { concurrent: false }, async ({
+      expect,
+    }) => {
       const node = `node${lane + 1}`;
       const sequence = generateSequence(seed, lane);
       const { first, actions } = sequence;
@@ -107,7 +108,8 @@ describe.for(batches)('from seed %i', (batch) => {
         try {
           await runSequence(node, sequence, expect, log);
         } catch (thrown) {
-          console.error(`Seed ${seed} failed in the last of these steps:\n${log.join('\n')}`);
+          // Vitest prints its errors only at the end of a run, which can take hours.
+          console.error(`Seed ${seed} failed in the last of these steps:\n${log.join('\n')}\n`, thrown);
           throw thrown;
         } finally {
           await removeApp(first.name);
