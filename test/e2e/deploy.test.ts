@@ -202,18 +202,10 @@ describe('a broken release', () => {
       const before = await record(app.name);
       const text = typeof compose === 'string' ? compose : compose(composeFile(HOST));
       await publish('deploy', { release: 'broken', compose: text, files });
-      const { exitCode, stderr } = await covey(
-        'node3',
-        'deploy',
-        app.http,
-        'master',
-        '--master',
-        'node1',
-        '--slave',
-        'node2',
-      );
+      const nodes = ['--master', 'node1', '--slave', 'node2'];
+      const { exitCode, stdout, stderr } = await covey('node3', 'deploy', app.http, 'master', ...nodes);
       expect(exitCode).not.toBe(0);
-      expect(stderr).toMatch(message);
+      expect(stderr, `exit status ${exitCode} after: ${stdout}`).toMatch(message);
       expect(await record(app.name)).toEqual(before);
       expect(await requestVia('node2', { host: HOST, path: '/release' })).toMatchObject({
         status: 200,

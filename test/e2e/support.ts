@@ -101,8 +101,14 @@ export async function mustAll(node: string, ...commands: string[]): Promise<stri
   return output.split('\n====\n');
 }
 
-export const covey = (node: string, ...args: string[]): Promise<RunResult> =>
-  lab.exec(node, ['covey', ...args]);
+export async function covey(node: string, ...args: string[]): Promise<RunResult> {
+  const result = await lab.exec(node, ['covey', ...args]);
+  const { exitCode, stdout, stderr } = result;
+  // A crash prints nothing, and `docker exec` prints its own failures to standard output.
+  if (exitCode > 1 && stderr === '')
+    console.error(`covey ${args[0]} on ${node} exited with status ${exitCode}, and no error:\n${stdout}`);
+  return result;
+}
 
 /** Runs `covey app deploy` for the branch `master`. Throws if the deploy fails. */
 export async function deploy(node: string, url: string, ...options: string[]): Promise<RunResult> {
