@@ -202,7 +202,7 @@ describe('with start-first', () => {
     const before = await rowsOf('migrations');
     const output = await fail({ version: 6 });
     expect(await rowsOf('migrations')).toEqual([...before, '6']);
-    expect(output).toContain('did not restore the data');
+    expect(output).toMatch(/did not restore the data.*expire within two weeks/);
     await restoreAsSuggested(output);
     expect(await rowsOf('migrations')).not.toContain('6');
   });

@@ -113,7 +113,7 @@ export async function restorePreviousRelease(
     return [kept];
   }
   const command = restoreCommandOf(options.mandate.app, [...earlier.values()]);
-  const keptRemark = `${kept}. To get the data from before the deploy, run \`${command}\``;
+  const keptRemark = `${kept}. To get the data from before the deploy, run \`${command}\` soon, because those snapshots expire within two weeks`;
   const undo = { ...options, release, starter, earlier, keptRemark };
   // An interrupted attempt may have restored only some of the volumes.
   const pending = await findUnrestored(deps, snapshots, options.signal);
