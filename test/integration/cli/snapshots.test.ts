@@ -127,7 +127,7 @@ describe('snapshot commands', () => {
     await restore('45m\n');
     await restore('1\n');
     await restore('', '--yes');
-    expect(requests.map(({ at }) => at)).toEqual([timeOf(600), '45m', '', '']);
+    expect(requests.map(({ at }) => at)).toEqual([timeOf(600), '45m', timeOf(1), '']);
   });
 
   test('list --space prints the space that only snapshots use, and the commands that free it', async () => {
