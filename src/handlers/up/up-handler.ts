@@ -6,6 +6,7 @@ import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
+import { hasRestrictedSite } from '../../app/settings/routes/labels/exposed.ts';
 import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
@@ -171,8 +172,10 @@ async function completeSpec(
   // An import copies directories only.
   if (!request.import && !existing?.record.importing)
     settings = await withDataFiles(deps, settings, { operation, existing, members });
-  // A change of the variables or domains must not move a served container to another network.
-  const mayChangeNetworks = Boolean(request.source) || !existing?.record.domains.length;
+  // A change of the variables or domains must not move a served container to another network. Nor may
+  // a deploy open the port of a private site on the master.
+  const mayChangeNetworks =
+    !existing?.record.domains.length || (Boolean(request.source) && !hasRestrictedSite(existing.record));
   const servesHostSites = reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
     peer ? peer.capabilities?.includes(HOST_SITES_CAPABILITY) : isDown,
   );

@@ -127,7 +127,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
   const stateOf = (name: string) => {
-    const capabilities = older.includes(name) ? undefined : ['app-settings'];
+    const capabilities = older.includes(name) ? undefined : ['app-settings', 'host-sites'];
     return { entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }] };
   };
   const states = new Map(
@@ -199,6 +199,20 @@ describe('Up', () => {
       expect.stringMatching(expected),
     ]);
     expect(acceptWarnings(warnings)).toEqual([]);
+  });
+
+  const protection = [{ site: '*', id: '1' }];
+  const siteWith = (line: string) => ({ caddyfile: `# caddy v2\nhttps://shop.example.com {\n${line}\n}\n` });
+  test.each([
+    ['a public site', true, siteWith('reverse_proxy shop-web-1:8123')],
+    ['a protected site', false, { protection }],
+    ['a password from a label', false, siteWith('basic_auth {\nanna hash\n}')],
+    ['an address list from a label', false, siteWith('@denied not client_ip 10.0.0.0/8')],
+    ['a protection, but no domain', true, { protection, domains: [] }],
+  ])('an app of 0.4.0 with %s may move to the host network: %s', async (_, expected, fields) => {
+    const cluster = createCluster({ shop: { ...shop, domains: ['shop.example.com'], ...fields } });
+    await cluster.up({ source: git });
+    expect(cluster.fetched()?.settings?.settings.keeps_host_network ?? false).toBe(expected);
   });
 
   test('loads the release with the sites that the request and the record protect', async () => {

@@ -2,7 +2,7 @@ import { unlessInvalid } from '../../../../lib/errors.ts';
 import { shellQuote } from '../../../../lib/shell-quote.ts';
 import type { Directive } from '../../../../render/caddyfile/ast.ts';
 import { parseCaddyfile } from '../../../../render/caddyfile/parser.ts';
-import type { NamedRecord } from '../../../record.ts';
+import type { AppRecord, NamedRecord } from '../../../record.ts';
 import { domainAddress, parseDomain } from '../../domain.ts';
 import { projectModelSchema } from '../../model.ts';
 import { type SiteLabel, summaryOf } from '../../summary.ts';
@@ -19,6 +19,12 @@ export function siteLabelsOfRelease(model: unknown, ignored: readonly string[] =
 
 const restrictsClients = ({ name, args, block = [] }: Directive): boolean =>
   name.text === 'basic_auth' || args.some(({ text }) => text === 'client_ip') || block.some(restrictsClients);
+
+/** Whether any site of the app requires a sign-in, a password or certain client addresses. */
+export function hasRestrictedSite({ protection, caddyfile }: AppRecord): boolean {
+  const blocks = unlessInvalid(() => parseCaddyfile(caddyfile))?.sites ?? [];
+  return Boolean(protection?.length) || blocks.some(({ directives }) => directives.some(restrictsClients));
+}
 
 /** Describes the sites that an app serves publicly despite their labels. Returns undefined if there are none. */
 export function exposedSitesProblem(
