@@ -1,4 +1,5 @@
 import type { PublishedPort } from '../../../app/definition/host-needs.ts';
+import { upstreamsOf } from '../../../app/definition/sites.ts';
 import { rulesForHost } from '../../../app/protection.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -9,7 +10,37 @@ import { createWarning } from '../../../lib/warnings.ts';
  * @param ports the ports that its containers publish on the node, if they are known
  */
 export function protectionWarnings(record: AppRecord, ports: readonly PublishedPort[] = []): Problem[] {
-  return record.protection?.length ? [...bypassWarnings(record, ports), ...plainHttpWarnings(record)] : [];
+  if (!record.protection?.length) return [];
+  const hostSites = hostSitesOf(record);
+  const published = ports.filter(
+    ({ service, from }) => !hostSites.some((site) => site.service === service && site.port === from),
+  );
+  return [
+    ...bypassWarnings(record, published),
+    ...hostSites.map(hostSiteWarning),
+    ...plainHttpWarnings(record),
+  ];
+}
+
+/** A port of a service on the host network that a domain leads to. */
+interface HostSite {
+  service: string;
+  port: number;
+}
+
+const hostSitesOf = ({ caddyfile, ct }: AppRecord): HostSite[] =>
+  Object.entries(ct).flatMap(([service, container]) =>
+    upstreamsOf({ caddyfile, ct: { [service]: container } }).flatMap(({ port, onHost }) =>
+      onHost ? [{ service, port }] : [],
+    ),
+  );
+
+function hostSiteWarning({ service, port }: HostSite): Problem {
+  return createWarning('protection-bypassed', {
+    subject: `${service}:${port}`,
+    message: `The protection of sites does not apply to port ${port} of the service ${service}, which uses the node's network.`,
+    fix: 'To close the port, run `covey cluster firewall --apply`, or remove `network_mode: host`.',
+  });
 }
 
 function bypassWarnings({ haproxy }: AppRecord, ports: readonly PublishedPort[]): Problem[] {

@@ -85,3 +85,18 @@ test('ports that bypass Caddy and hosts without HTTPS are reported for a protect
     { reason: 'protection-without-tls', subject: 'a.com' },
   ]);
 });
+
+test.each([
+  ['unknown', undefined],
+  ['known', [{ service: 'web', from: 8123, to: 8123, protocol: 'tcp', address: '' }]],
+])("a protected site's port on the host network is reported if the release's ports are %s", (_, ports) => {
+  const caddyfile = '# caddy v2\nhttps://a.com {\n reverse_proxy shop-web-1.host.covey:8123\n}\n';
+  const record = recordWith({ ...protectedApp, caddyfile, ct: { web: 'shop-web-1' } });
+  expect(protectionWarnings(record, ports)).toMatchObject([
+    {
+      reason: 'protection-bypassed',
+      subject: 'web:8123',
+      fix: expect.stringContaining('covey cluster firewall'),
+    },
+  ]);
+});
