@@ -185,14 +185,18 @@ function writtenPaths({ services, volumes }: PreviewModel): string[] {
   ].flatMap((path) => (typeof path === 'string' && path.startsWith('/') ? [posix.normalize(path)] : []));
 }
 
-/** Ports that containers can reach on the nodes: published ones, and those that HAPROXY binds. */
+/** Ports that containers can reach on the nodes: published ones, those of host sites, and HAPROXY's. */
 function openPorts(model: PreviewModel): PreviewNotes['ports'] {
   return Object.entries(model.services).flatMap(([service, { ports }]) => {
     const published = (ports ?? []).filter(({ host_ip: address }) => !/^(127\.|::1$)/.test(address ?? ''));
     const binds = routesOf(model, service, 'HAPROXY')
       .join('\n')
       .matchAll(/:(\d+(?:-\d+)?)(?![\w.:])/g);
-    const ranges = [...published.map((port) => `${port.published}`), ...[...binds].map(([, range]) => range)];
+    const ranges = [
+      ...published.map((port) => `${port.published}`),
+      ...hostSitePortsOf(model, service).map(String),
+      ...[...binds].map(([, range]) => range),
+    ];
     return ranges.flatMap((range = '') => {
       const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
       return from === undefined ? [] : [{ service, from: Number(from), to: Number(to) }];

@@ -74,3 +74,12 @@ it.each([false, true])("leads a preview's domain to its own container (rehearsal
   expect(upstreamsIn(preview)).toEqual([{ container: 'shop-web-1', port: 8123, http: true }]);
   expect(portsOf(composeSchema.parse(preview))).toEqual([]);
 });
+
+it("lists the domain's port among the live ports that a preview must not call", () => {
+  const preview = toPreviewModel(routeApp({ web }, options).model, {
+    hosts: {},
+    project: 'shop',
+    dir: APP_ROOT,
+  });
+  expect(preview).toHaveProperty([PREVIEW_NOTES, 'ports'], [{ service: 'web', from: 8123, to: 8123 }]);
+});
