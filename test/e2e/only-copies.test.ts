@@ -29,7 +29,7 @@ it('a move saves a local volume’s data in a snapshot, even if the release no l
   expect(snapshot).toMatch(`${app.project}_data@`);
   expect(await must('node1', 'cat', `${SNAPSHOTS}/${snapshot}/row`)).toBe('the only copy\n');
   await eventually(
-    () => covey('node3', 'status'),
+    () => covey('node3', 'status', '--all'),
     (result) => result.stdout.includes(snapshot),
   );
 });
