@@ -43,6 +43,8 @@ const BLOG = 'blog_main.12345';
 const blog = { ...placed, repo_url: 'https://git.example.com/blog', branch: 'main' };
 
 interface ClusterOptions {
+  /** The further capabilities of the peers. */
+  capabilities?: string[];
   /** Nodes that run an older peer, whose report is missing, and that are down. */
   older?: string[];
   unknown?: string[];
@@ -127,7 +129,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
   const stateOf = (name: string) => {
-    const capabilities = older.includes(name) ? undefined : ['app-settings', 'host-sites'];
+    const capabilities = older.includes(name) ? undefined : ['app-settings', ...(options.capabilities ?? [])];
     return { entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }] };
   };
   const states = new Map(
@@ -210,7 +212,8 @@ describe('Up', () => {
     ['an address list from a label', false, siteWith('@denied not client_ip 10.0.0.0/8')],
     ['a protection, but no domain', true, { protection, domains: [] }],
   ])('an app of 0.4.0 with %s may move to the host network: %s', async (_, expected, fields) => {
-    const cluster = createCluster({ shop: { ...shop, domains: ['shop.example.com'], ...fields } });
+    const record = { ...shop, domains: ['shop.example.com'], ...fields };
+    const cluster = createCluster({ shop: record }, { capabilities: ['host-sites'] });
     await cluster.up({ source: git });
     expect(cluster.fetched()?.settings?.settings.keeps_host_network ?? false).toBe(expected);
   });
