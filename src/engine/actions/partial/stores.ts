@@ -82,7 +82,10 @@ select txid_current_snapshot() where not exists (
   select from pg_stat_activity
   where pid <> pg_backend_pid() and datname is not null and state is distinct from 'idle')`;
 
-const QUERY_SCRIPT = `PGPASSWORD=$POSTGRES_PASSWORD exec psql -XAtw -U "\${POSTGRES_USER:-postgres}" -c "$0" postgres`;
+/** Debian's `psql` is a slow Perl wrapper. The real program is next to the server. */
+const QUERY_SCRIPT = `
+server=$(command -v postgres) && PATH=\${server%/*}:$PATH
+PGPASSWORD=$POSTGRES_PASSWORD exec psql -XAtw -U "\${POSTGRES_USER:-postgres}" -c "$0" postgres`;
 
 /** Requests are held meanwhile. */
 const QUERY_TIMEOUT_MS = 2_000;
