@@ -50,7 +50,7 @@ export async function assignFixedAddresses(
   const needsAddress = (networks: readonly DeclaredNetwork[]) => (container: Container) =>
     ['created', 'exited'].includes(container.state) &&
     networks.some(({ name, plain }) => plain && isDynamicOn(name, container));
-  // Requests may be held, so Docker is not queried if `inheritFixedAddresses` has done the work.
+  // Requests may be held, so Docker is not queried if an earlier step has done the work.
   if (!starting.some(needsAddress(declaredNetworksOf(model, project)))) return;
   const networks = await fixedNetworksOf(engine, release, signal);
   const selected = starting.filter(needsAddress(networks));

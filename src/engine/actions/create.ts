@@ -1,5 +1,7 @@
 import { z } from 'zod';
+import { assignFixedAddresses } from '../../docker/addresses/fixed-addresses.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLineReporter } from './action.ts';
 import { undoReleaseStart } from './containers.ts';
@@ -51,6 +53,8 @@ export const createStep = defineNodeStep({
     } finally {
       mounts.revoke(volumes);
     }
+    const release = { dir: folder, project, model: await readPinnedModel(folder) };
+    await assignFixedAddresses(engine, release, await engine.containers({ project, signal }), signal);
   },
   undo: async ({ engine, store, mounts }, action, _result, { signal }) => {
     mounts.revoke(action.volumes);

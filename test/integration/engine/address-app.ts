@@ -35,7 +35,9 @@ export async function createAddressApp() {
   const settings = { ...(await dockerTools()), driver: 'local' };
   const compose = createCompose({ ...settings, createNetworks: engine.createPlainNetworks });
   const secrets = { directory: root, findStored: async () => [] };
-  const deps = { compose, engine, secrets, savedSecrets: new Map() };
+  const store = { provisional: async () => [] };
+  const mounts = { allow: () => undefined, revoke: () => undefined };
+  const deps = { compose, engine, store, mounts, secrets, savedSecrets: new Map() };
   const actions = actionsWith(deps as unknown as StepFakes);
   await docker('network', 'create', sharedNetwork);
   onTestFinished(async () => {
@@ -96,6 +98,13 @@ export async function createAddressApp() {
     async startWithCompose(services: Record<string, object>) {
       current = await writeRelease(services, {});
       await createCompose(settings).up(current, project);
+    },
+
+    /** Creates the containers, as a new master does before a move holds requests. */
+    async create(services: Record<string, object>) {
+      const folder = await writeRelease(services, {});
+      const data = { volumes: [], newVolumes: [], snapshots: {}, from: '' };
+      await actions.run({ kind: 'create', folder, project, ...data, scripted: false }, options);
     },
 
     /** Deploys a release. With `isStartFirst`, the old containers remain. */

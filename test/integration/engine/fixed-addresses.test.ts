@@ -140,3 +140,12 @@ it('a container that an interrupted start has left without its network is repair
   await app.run('resume', 'api');
   expect(await app.resolve('api')).toEqual(addresses);
 });
+
+it('a move assigns the addresses before it holds requests', async () => {
+  const app = await createAddressApp();
+  await app.create({ front: {} });
+  expect(await engine.container(app.containerOf('front'))).toMatchObject({
+    state: 'created',
+    endpoints: { [`${app.project}_default`]: { fixedAddress: expect.any(String) } },
+  });
+});
