@@ -23,7 +23,13 @@ const inspectedSchema = z.object({
     Health: z.object({ Status: z.string() }).nullish(),
   }),
   Config: z.looseObject({ Labels: z.record(z.string(), z.string()) }),
-  HostConfig: z.looseObject({}),
+  HostConfig: z.looseObject({
+    // Compose lists them in the random order of a Go map.
+    Ulimits: z
+      .array(z.looseObject({ Name: z.string() }))
+      .nullish()
+      .transform((limits) => limits?.toSorted((one, other) => one.Name.localeCompare(other.Name))),
+  }),
   Mounts: z.array(
     z.object({
       Type: z.string(),
