@@ -154,8 +154,13 @@ const CAUSES: [DifferenceId, (each: Case) => string[] | undefined][] = [
   // Docker creates a missing directory for root, and covey for the service's user.
   [
     'data-volume',
-    ({ kind, name, compose, service }) =>
-      subjectIf(kind === 'owner' && compose === '0:0', `${service}:${name}`),
+    ({ kind, name, covey, facts, service }) => {
+      const isOwnersAccess = kind === 'writable' && covey === 'yes' && facts[`mount ${name}`] === 'rw';
+      return subjectIf(
+        (kind === 'owner' || isOwnersAccess) && facts[`owner ${name}`] === '0:0',
+        `${service}:${name}`,
+      );
+    },
   ],
   [
     'release-files',
