@@ -94,7 +94,7 @@ function findHostPortObstacle(
   if (settings.keeps_host_network) return undefined;
   return {
     reason: 'its settings are from an earlier version of covey',
-    fix: "If it needs the node's network, run `covey up` once all nodes are upgraded. That opens its port without any protection, so if a site is private, remove the app's domains and add them again instead.",
+    fix: "If it needs the node's network, run `covey up` once all nodes are upgraded. If a site is private, remove the app's domains and add them again instead. Either way, its port then opens on the master without site protection.",
   };
 }
 

@@ -22,7 +22,8 @@ const restrictsClients = ({ name, args, block = [] }: Directive): boolean =>
 
 /** Whether any site of the app requires a sign-in, a password or certain client addresses. */
 export function hasRestrictedSite({ protection, caddyfile }: AppRecord): boolean {
-  const blocks = unlessInvalid(() => parseCaddyfile(caddyfile))?.sites ?? [];
+  const blocks = unlessInvalid(() => parseCaddyfile(caddyfile))?.sites;
+  if (blocks === undefined) return true; // An unreadable site may be private.
   return Boolean(protection?.length) || blocks.some(({ directives }) => directives.some(restrictsClients));
 }
 
