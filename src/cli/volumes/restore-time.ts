@@ -8,9 +8,6 @@ import type { CliSession } from '../session.ts';
 /** This many of the latest snapshots of users and operations are offered, however close they are. */
 const MAX_REQUESTED_CHOICES = 3;
 
-/** An app without snapshot sets saves its volumes one after another, within this time. */
-const SAME_ROUND_MS = 15_000;
-
 /** Matches the start of a time or an age. The peer validates the rest. */
 const TIME_START = /^\d+[-smhd]/;
 
@@ -29,12 +26,12 @@ export async function askForRestoreTime(
     volumes.length === 0 || volumes.some((typed) => full === typed || full.endsWith(`_${typed}`));
   const snapshots = reply.snapshots.filter(({ kind, volume }) => kind === 'plain' && isSelected(volume));
   const now = Date.now();
-  const choices = timeChoicesOf(lastOfEachRound(snapshots), now);
+  const choices = timeChoicesOf(withoutTimesInsideRounds(snapshots), now);
   if (choices.length < 2) return '';
 
   const question = `Type a number from 1 to ${choices.length}, a time in UTC, or an age such as 10m: `;
   const advice = 'A snapshot from after a mistake contains that mistake. Choose one from before it:';
-  let answer = await prompt([advice, choicesTable(choices, now), question].join('\n'));
+  let answer = await prompt([advice, choicesTable(choices, snapshots, now), question].join('\n'));
   while (!TIME_START.test(answer)) {
     const choice = choices[Number(answer) - 1];
     // The newest choice needs its time too, because replication takes snapshots during the prompt.
@@ -45,19 +42,21 @@ export async function askForRestoreTime(
 }
 
 /**
- * Returns the last of the snapshots that were taken together, oldest first. The time of an earlier one
- * would restore the other volumes from the previous round.
+ * Returns one snapshot for each time that is worth offering, oldest first. An app without snapshot sets
+ * saves its volumes one after another, so a time is omitted if another volume's next snapshot is closer
+ * to it than that volume's previous one, and than the next one of its own volume.
  */
-function lastOfEachRound(oldestFirst: readonly HeldSnapshot[]): HeldSnapshot[] {
-  const rounds: HeldSnapshot[][] = [];
-  for (const [at, simultaneous] of Map.groupBy(oldestFirst, (each) => each.at)) {
-    const round = rounds.at(-1);
-    const isContinued = (earlier: HeldSnapshot) =>
-      at - earlier.at <= SAME_ROUND_MS && simultaneous.every(({ volume }) => volume !== earlier.volume);
-    if (round?.every(isContinued)) round.push(...simultaneous);
-    else rounds.push(simultaneous);
-  }
-  return rounds.flatMap((round) => round.slice(-1));
+function withoutTimesInsideRounds(oldestFirst: readonly HeldSnapshot[]): HeldSnapshot[] {
+  const byVolume = Map.groupBy(oldestFirst, ({ volume }) => volume);
+  const timesOf = ({ volume }: HeldSnapshot) => (byVolume.get(volume) ?? []).map(({ at }) => at);
+  return oldestFirst.filter((snapshot, index) => {
+    const next = oldestFirst[index + 1];
+    if (next === undefined) return true;
+    const gapMs = next.at - snapshot.at;
+    const replaced = timesOf(next).findLast((at) => at <= snapshot.at) ?? -Infinity;
+    const following = timesOf(snapshot).find((at) => at > snapshot.at) ?? Infinity;
+    return gapMs > 0 && (gapMs >= snapshot.at - replaced || gapMs >= following - next.at);
+  });
 }
 
 /**
@@ -77,12 +76,30 @@ function timeChoicesOf(oldestFirst: readonly HeldSnapshot[], now: number): HeldS
   return choices;
 }
 
-function choicesTable(choices: readonly HeldSnapshot[], now: number): string {
+/** Names the volumes that a time restores from an earlier snapshot, or for which it finds none. */
+function describeEarlierVolumes(time: number, oldestFirst: readonly HeldSnapshot[]): string {
+  return [...Map.groupBy(oldestFirst, ({ volume }) => volume)]
+    .flatMap(([volume, snapshots]) => {
+      const restored = snapshots.findLast(({ at }) => at <= time);
+      if (restored === undefined) return `${volume} has no snapshot`;
+      return time - restored.at < 1_000 ? [] : `${volume} is ${formatAge(time - restored.at)} older`;
+    })
+    .join(', ');
+}
+
+function choicesTable(
+  choices: readonly HeldSnapshot[],
+  snapshots: readonly HeldSnapshot[],
+  now: number,
+): string {
+  const notes = choices.map(({ at }) => describeEarlierVolumes(at, snapshots));
+  const hasNotes = notes.some((note) => note !== '');
   const rows = choices.map(({ at, periodic }, index) => [
     String(index + 1),
     formatUtcTime(at),
     formatAge(now - at),
     periodic ? 'periodic' : 'plain',
+    ...(hasNotes ? [notes[index] ?? ''] : []),
   ]);
-  return formatTable(['#', 'DATE', 'AGE', 'KIND'], rows, '');
+  return formatTable(['#', 'DATE', 'AGE', 'KIND', ...(hasNotes ? ['NOTE'] : [])], rows, '');
 }
