@@ -13,6 +13,8 @@ export interface AppModel {
   managesTraffic: boolean;
   /** covey creates the app's networks, and a service keeps its address on them. */
   hasFixedAddresses: boolean;
+  /** The undo of a deploy does not run the one-shot tasks of the previous release again. */
+  skipsTasksInUndo: boolean;
   /** covey looks for data that would be lost: replaced files, earlier snapshots and missing host paths. */
   inspectsData: boolean;
   /**
@@ -37,6 +39,7 @@ export function appModelOf({ settings }: { readonly settings?: object | null | u
     usesSnapshotSets: isSet,
     managesTraffic: isSet,
     hasFixedAddresses: isSet,
+    skipsTasksInUndo: isSet,
     inspectsData: isSet,
     isPlacedByCovey: isSet,
     adaptsProject: isSet,

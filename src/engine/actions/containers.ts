@@ -34,7 +34,7 @@ import {
   stopInDependencyOrder,
   UNDO_GRACE_SECONDS,
 } from './stop-containers.ts';
-import { taskRemarks } from './task-remarks.ts';
+import { findSkippedTasks, skippedTaskRemarks, taskRemarks } from './undo-tasks.ts';
 import { removeAddedVolumes, type VolumeDeps } from './volume-undo.ts';
 
 export interface ComposeDeps {
@@ -75,6 +75,8 @@ export const stopStep = defineNodeStep({
     running: z.boolean(),
     /** The services that the undo starts, if the others are recorded as stopped. */
     only: serviceSubsetSchema,
+    /** The finished services. If set, the undo omits these and all other one-shot tasks from `only`. */
+    tasks: serviceSubsetSchema,
     underscores,
     services: serviceSubsetSchema,
     /** Set if the other services keep running. */
@@ -95,7 +97,7 @@ export const stopStep = defineNodeStep({
   fillUndo: (action, results) =>
     action.partial ? { ...action, partial: withUndoInput(action.partial, results) } : action,
   undo: async (deps, action, result, options) => {
-    const { folder, project, running, underscores, services, only, partial } = action;
+    const { folder, project, running, underscores, services, partial } = action;
     const faults = earlierFaultsOf(result);
     if (partial) return restorePreviousRelease(deps, { folder, project, ...partial }, faults, options);
     if (action.movesTo !== undefined) await deps.outgoingMoves.end(folder);
@@ -107,8 +109,12 @@ export const stopStep = defineNodeStep({
     const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
     await stopInDependencyOrder(engine, stopping, { signal });
+    const tasks = await findSkippedTasks(folder, action.tasks);
+    const only = action.only?.filter((service) => !tasks.includes(service));
     const release = { folder, project, underscores, services, only, faults };
     await restartRelease(deps, release, { signal, onLine: createLineReporter(report) });
+    const skipped = tasks.filter((task) => action.only?.includes(task));
+    return skippedTaskRemarks(options.mandate.app, skipped);
   },
 });
 

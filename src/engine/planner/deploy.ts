@@ -25,7 +25,6 @@ import {
 } from './driver-change.ts';
 import { postMigrateScriptOf } from './migrate.ts';
 import { addDetach, addPartialDeploy, findPartialDeploy, serviceChangesOf } from './partial.ts';
-import { keptDataWarnings, restoresDataOnFailure } from './partial-undo.ts';
 import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
   addAdmit,
@@ -44,6 +43,7 @@ import {
 } from './release-steps.ts';
 import { addSnapshotPromotion } from './restore.ts';
 import { addRetire, addStartFirst, findStartFirstDeploy, startFirstWarnings } from './start-first.ts';
+import { keptDataWarnings, restoresDataOnFailure } from './undo.ts';
 import { addSeed, assertCopiesStayOnNode } from './volume-filling.ts';
 import { deployPlanWarnings } from './warnings.ts';
 

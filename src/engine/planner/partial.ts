@@ -8,9 +8,9 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
-import { findOtherWriters, hasOwnVolumes } from './partial-undo.ts';
 import { knownGoodServices } from './release-steps.ts';
 import { addStandIn, type StartFirstDeploy } from './start-first.ts';
+import { findOtherWriters, finishedServicesOf, hasOwnVolumes } from './undo.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** A deploy of an app with settings that replaces only the services that have changed. */
@@ -111,8 +111,6 @@ export function addPartialDeploy(
     [...namesOf(services), ...running].filter((service) => !isServiceStopped(stops, service));
   // Even if nothing is stopped here, the undo of this step checks that the previous release still works.
   if (leaving.length > 0 || needsHold || (changed.length > 0 && old.volumes.length > 0)) {
-    const isTask = ({ service, role }: ComparedService) =>
-      role === 'prerequisite' || survey.containers.some((each) => each.service === service && each.completed);
     const title = leaving.length > 0 ? `stop ${namesOf(leaving).join(', ')}` : 'record the running services';
     steps.add(master, title, {
       kind: 'stop',
@@ -123,7 +121,7 @@ export function addPartialDeploy(
         services: namesOf(leaving),
         restarts: [...toStart(leaving, old), ...(startFirst?.services ?? [])],
         next: releaseDir,
-        tasks: namesOf(leaving.filter(isTask)),
+        tasks: finishedServicesOf(namesOf(leaving), survey),
         sites: upstreamsOf(old),
         snapshotStep: `${needsHold ? 'snapshot' : 'keep'}@${master}`,
         ...(needsHold &&

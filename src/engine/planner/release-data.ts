@@ -1,5 +1,5 @@
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
-import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
+import { isAppStopped } from '../../app/stopped.ts';
 import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
@@ -13,6 +13,7 @@ import { addCertificates } from './release-steps.ts';
 import { addRestore, addSnapshotFetch } from './restore.ts';
 import { MAX_SEND_ROUNDS } from './rounds.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
+import { restartFieldsOf } from './undo.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
@@ -73,7 +74,7 @@ function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
     ...deployment,
     images,
     running,
-    ...onlyRunningField(old),
+    ...restartFieldsOf(input, old),
     // No node starts a stopped app after a boot.
     ...(record.master !== old.master && !isAppStopped(old) && { movesTo: record.master }),
   });

@@ -9,6 +9,9 @@ import { failuresDuring } from '../../real-apps/traffic.ts';
 const APP = 'undo';
 const HOST = 'undo.apps.lab';
 const FAILED = 2;
+/** An external volume, which no snapshot has. Each run of the task appends its version to a file in it. */
+const OUTSIDE = 'covey-undo-outside';
+const TASK_LOG = `/var/lib/docker/volumes/${OUTSIDE}/_data/tasks`;
 let laptop: Laptop;
 
 /** The site needs the table `notes`. A release with `BROKEN` runs that command, and exits. */
@@ -66,7 +69,12 @@ function composeFile({
     },
     migrate: {
       ...client,
-      entrypoint: ['psql', '-c', SCHEMA, '-c', `insert into migrations values ('${version}'); ${migration}`],
+      entrypoint: [
+        'psql',
+        ...['-c', `\\! echo ${version} >> /outside/tasks`, '-c', SCHEMA],
+        ...['-c', `insert into migrations values ('${version}'); ${migration}`],
+      ],
+      volumes: [`${OUTSIDE}:/outside`],
       depends_on: { db: { condition: 'service_healthy' } },
     },
     web: {
@@ -79,7 +87,7 @@ function composeFile({
     },
     ...(hasWorker && { worker: { ...client, entrypoint: ['sh', '-c', WORKER] } }),
   };
-  return JSON.stringify({ services, volumes: { [volume]: {} } });
+  return JSON.stringify({ services, volumes: { [volume]: {}, [OUTSIDE]: { external: true } } });
 }
 
 async function deploy(release: Release, ...flags: string[]): Promise<string> {
@@ -90,13 +98,13 @@ async function deploy(release: Release, ...flags: string[]): Promise<string> {
 }
 
 /** Deploys a broken release, and checks that no request fails. */
-async function fail(release: Release): Promise<string> {
+async function fail(release: Release, ...flags: string[]): Promise<string> {
   const ca = await rootCertificate('node3');
   const request = async () =>
     expect((await requestVia('node3', { host: HOST, path: '/', ca, within: 40_000 })).status).toBe(200);
   let output = '';
   const run = async () => {
-    output = await deploy({ broken: 'true', ...release });
+    output = await deploy({ broken: 'true', ...release }, ...flags);
   };
   expect(await failuresDuring(run, request), output).toEqual([]);
   return output;
@@ -123,6 +131,7 @@ beforeAll(async () => {
   await loadImage('postgres');
   await removeApp(APP);
   await must('node1', 'mkdir', '-p', '/etc/undo-test');
+  await must('node1', 'docker', 'volume', 'create', OUTSIDE);
   laptop = await createLaptop();
   await deploy({}, '--domain', `${HOST}=web:8080`, '--master', 'node1', '--no-replica');
   expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
@@ -130,6 +139,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await removeApp(APP);
   await must('node1', 'rm', '-r', '/etc/undo-test');
+  await must('node1', 'docker', 'volume', 'rm', OUTSIDE);
   await laptop.remove();
 });
 
@@ -149,6 +159,17 @@ describe('if only the database keeps running', () => {
     expect(output).toContain('UNLOGGED');
     await restoreAsSuggested(output);
     expect(await rowsOf('migrations')).toContain('2');
+  });
+
+  it.for([
+    ['some', []],
+    ['all', ['--force-recreate']],
+  ])('does not run the old task on data outside the app if %s services are replaced', async ([, flags]) => {
+    await must('node1', 'truncate', '--size=0', TASK_LOG);
+    const output = await fail({ version: 2 }, ...flags);
+    expect(linesOf(await must('node1', 'cat', TASK_LOG))).toEqual(['2']);
+    await laptop.paste(suggestionIn(output, 'restart'));
+    expect(linesOf(await must('node1', 'cat', TASK_LOG))).toEqual(['2', '1']);
   });
 
   it('does not wait for a health check that failed before the deploy', async ({ onTestFinished }) => {

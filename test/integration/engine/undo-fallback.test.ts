@@ -46,6 +46,8 @@ async function undo(keptData: object | undefined, others: object[] = []) {
     }),
   );
   const stopped: string[] = [];
+  /** Each start, with the row that the service found. */
+  const started: string[] = [];
   const update = (id: string, state: object) => Object.assign(own[SERVICES.indexOf(id)], state);
   const engine = {
     containers: async ({ project, volume }) =>
@@ -53,8 +55,11 @@ async function undo(keptData: object | undefined, others: object[] = []) {
     stoppingContainers: async () => [],
     logs: async () => '',
     stopContainer: async (id: string) => stopped.push(update(id, { state: 'exited' }).id),
-    startContainer: async (id: string) =>
-      update(id, (await read(id)) === 'broken' ? { exitCode: 1 } : { state: 'running', exitCode: 0 }),
+    async startContainer(id: string) {
+      const row = await read(id);
+      started.push(`${id}: ${row}`);
+      update(id, row === 'broken' ? { exitCode: 1 } : { state: 'running', exitCode: 0 });
+    },
   };
   const compose = { up: async () => undefined, withSecrets: (_dir, _project, work) => work() };
   const deps = { engine, compose, store, health: { timeout: 10_000, steady: 0 } };
@@ -66,7 +71,7 @@ async function undo(keptData: object | undefined, others: object[] = []) {
   };
   const action = { kind: 'stop', folder, project: 'shop', images: {}, running: true, partial };
   const remarks = (await stopStep.undo(deps, action, undefined, options)).join('\n');
-  return { remarks, stopped, states: own.map(({ state }) => state) };
+  return { remarks, stopped, started, states: own.map(({ state }) => state) };
 }
 
 it('restores all volumes together, and names the snapshots with the later writes', async () => {
@@ -77,6 +82,15 @@ it('restores all volumes together, and names the snapshots with the later writes
   ]);
   const [saved = ''] = /kept@\S+@\+undone/.exec(remarks) ?? [];
   expect(await readFile(`${store.snapshotPath(saved)}/row`, 'utf8')).toBe('confirmed');
+});
+
+it('starts no kept worker on snapshots that do not help, because its writes would be discarded', async () => {
+  snapshots = await store.snapshotSet(SERVICES);
+  await write('kept', 'newest');
+  const { remarks, started } = await undo(HELD);
+  expect(started.filter((line) => line.startsWith('kept'))).toEqual(['kept: newest']);
+  expect(await rows()).toEqual(['newest', 'broken']);
+  expect(remarks).toMatch(/writes of that attempt as kept@\S+@\+undone/);
 });
 
 it('leaves the services that work alone if no requests are held', async () => {

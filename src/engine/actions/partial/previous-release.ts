@@ -3,10 +3,9 @@
 
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
-import { attachedServicesOf } from '../../../app/changes/model-changes.ts';
-import { projectModelSchema } from '../../../app/settings/model.ts';
 import { restoreCommandOf } from '../../../app/suggested-commands.ts';
 import { readPinnedModel } from '../../../docker/compose/release-files.ts';
+import { startConditionsOf } from '../../../docker/compose/start-conditions.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { BEFORE_DEPLOY_LABEL, UNDONE_LABEL } from '../../../volumes/snapshot-name.ts';
@@ -19,11 +18,13 @@ import {
   baselineFieldOf,
   baselineSchema,
   measureBaseline,
+  sitesOf,
   sitesThatListened,
 } from '../readiness/baseline.ts';
 import { type EarlierFaults, faultsFieldOf } from '../readiness/earlier-faults.ts';
 import { serviceContainers } from '../service-containers.ts';
 import { stopInDependencyOrder } from '../stop-containers.ts';
+import { findSkippedTasks, skippedTaskRemarks } from '../undo-tasks.ts';
 import { findVolumeWriters, type VolumeDeps } from '../volume-undo.ts';
 import {
   crashRecoveryRemarks,
@@ -33,7 +34,7 @@ import {
   writableVolumesOf,
 } from './kept-data.ts';
 import { partialStopSchema, restoreReplaced, stopReplaced } from './replacement.ts';
-import { buffersInMemory, readTransactionCounters } from './stores.ts';
+import { buffersInMemory, isStore, readTransactionCounters } from './stores.ts';
 
 const names = z.array(z.string());
 
@@ -41,7 +42,7 @@ const names = z.array(z.string());
 const snapshotsSchema = snapshotResult.extend({ keptData: keptDataSchema.optional() });
 
 export const previousReleaseSchema = partialStopSchema.extend({
-  /** The one-shot tasks among the stopped services. */
+  /** The stopped services that had finished. If set, the undo runs no one-shot task. */
   tasks: names.optional(),
   /** The kept services whose volumes an undo restores, and no other service mounts. */
   stores: names.optional(),
@@ -93,11 +94,29 @@ export async function restorePreviousRelease(
   faults: EarlierFaults,
   options: ActionOptions,
 ): Promise<string[]> {
+  const tasks = await findSkippedTasks(release.folder, release.tasks);
+  const isNeeded = (service: string) => !tasks.includes(service);
+  const withoutTasks = {
+    ...release,
+    services: release.services.filter(isNeeded),
+    restarts: release.restarts.filter(isNeeded),
+  };
+  const starter = createStarter(deps, withoutTasks, faults, options);
+  const remarks = await startOnSuitableData(deps, release, starter, options);
+  const skipped = tasks.filter((task) => release.restarts.includes(task));
+  return [...remarks, ...skippedTaskRemarks(options.mandate.app, skipped)];
+}
+
+async function startOnSuitableData(
+  deps: UndoDeps,
+  release: PreviousRelease,
+  starter: Starter,
+  options: ActionOptions,
+): Promise<string[]> {
   const { snapshots = {}, keptData } = release.data ?? {};
-  const starter = await createStarter(deps, release, faults, options);
   const isRestored = keptData?.reachable.length === 0;
   if (isRestored || Object.keys(snapshots).length === 0) {
-    await starter.start({ runsTasks: isRestored });
+    await starter.start();
     return [];
   }
   const earlier = new Map<string, string>();
@@ -109,7 +128,7 @@ export async function restorePreviousRelease(
   const kept = `did not restore the data, because ${writers} may have written to it. It still has any changes of the failed release`;
   // A purge may have removed a snapshot if the undo was delayed.
   if (earlier.size < Object.keys(snapshots).length) {
-    await starter.start({ runsTasks: false });
+    await starter.start();
     return [kept];
   }
   const command = restoreCommandOf(options.mandate.app, [...earlier.values()]);
@@ -133,34 +152,24 @@ async function findUnrestored(
 }
 
 interface Starter {
-  start(options: { runsTasks: boolean }): Promise<void>;
+  start(): Promise<void>;
   /** Only reports a failure, because a retried undo would block the deploy that repairs the app. */
   tryStart(): Promise<boolean>;
-  /** Starts the release without its tasks, and returns whether it works as well as before the deploy. */
-  works(): Promise<boolean>;
+  /** Starts the release, or only some services, and returns whether they work as well as before the deploy. */
+  works(only?: readonly string[]): Promise<boolean>;
   /** Returns the same for the services that the deploy has not stopped, and starts nothing. */
   keptServicesWork(): Promise<boolean>;
 }
 
-async function createStarter(
+function createStarter(
   deps: UndoDeps,
   release: PreviousRelease,
   faults: EarlierFaults,
   options: ActionOptions,
-): Promise<Starter> {
-  const { folder, project, services, restarts, tasks = [], sites = [], baseline } = release;
-  const model = projectModelSchema.parse((await readPinnedModel(folder)) ?? {});
-  // A skipped task gets no container, which the node would start. Docker needs one for `volumes_from`.
-  const attached = Object.values(model.services).flatMap(attachedServicesOf);
-  const isNeeded = (service: string) => !tasks.includes(service) || attached.includes(service);
-  const withoutTasks = {
-    ...release,
-    services: services.filter(isNeeded),
-    restarts: restarts.filter(isNeeded),
-  };
-  const location = { folder, project, faults };
-  const start: Starter['start'] = ({ runsTasks }) =>
-    restoreReplaced(deps, location, runsTasks ? release : withoutTasks, options);
+): Starter {
+  const { folder, project, services, restarts, sites = [], baseline } = release;
+  const start = (selected = restarts) =>
+    restoreReplaced(deps, { folder, project, faults }, { ...release, restarts: selected }, options);
   const kept = restarts.filter((service) => !services.includes(service));
   const target = { project, sites: sitesThatListened(sites, baseline), baseline, faults, kept };
   const waitFor = (only: string[]) => waitUntilUp(deps, { ...target, only, managesTraffic: true }, options);
@@ -178,8 +187,11 @@ async function createStarter(
   }
   return {
     start,
-    tryStart: () => succeeds(start({ runsTasks: false })),
-    works: () => succeeds(start({ runsTasks: false }).then(() => waitFor(withoutTasks.restarts))),
+    tryStart: () => succeeds(start()),
+    works(only = restarts) {
+      const selected = restarts.filter((service) => only.includes(service));
+      return succeeds(start(selected).then(() => waitFor(selected)));
+    },
     keptServicesWork: () => succeeds(waitFor(kept)),
   };
 }
@@ -226,12 +238,17 @@ async function fallBackToSnapshots(deps: UndoDeps, undo: Fallback, pending: stri
   }
   report('the previous release does not work on the current data: restoring the snapshots');
   const saved = await replaceData(earlier);
-  const works = await starter.works();
+  // The writes of this attempt are discarded if it fails, so workers start only once the rest works.
+  const works = (await starter.works(await findServicesToTry(release, kept))) && (await starter.works());
   if (isResumed) return works ? [RESUMED_REMARK] : [RESUMED_REMARK, broken];
   if (!works) {
-    await replaceData(saved);
+    const attempt = [...(await replaceData(saved)).values()].join(', ');
     await starter.tryStart();
-    return [keptRemark, `tried those snapshots too, but ${broken}`];
+    return [
+      keptRemark,
+      `tried those snapshots too, and saved any writes of that attempt as ${attempt}`,
+      broken,
+    ];
   }
   const command = restoreCommandOf(mandate.app, [...saved.values()]);
   return [
@@ -242,6 +259,19 @@ async function fallBackToSnapshots(deps: UndoDeps, undo: Fallback, pending: stri
       servicesOf(buffering),
     ),
   ];
+}
+
+/** Returns the replaced services, those with sites, the stores, and the dependencies of all these. */
+async function findServicesToTry(
+  { folder, services, sites = [] }: PreviousRelease,
+  kept: readonly Container[],
+): Promise<string[]> {
+  const conditions = startConditionsOf(await readPinnedModel(folder));
+  const servers = kept.filter((each) => isStore(each) || sitesOf(each, sites).length > 0);
+  const needed = new Set([...services, ...servicesOf(servers)]);
+  // The loop also visits the entries that it adds.
+  for (const name of needed) for (const { service } of conditions.get(name) ?? []) needed.add(service);
+  return [...needed];
 }
 
 const RESUMED_REMARK = `replaced the data in an undo that was interrupted. The snapshots with the label \`+${BEFORE_DEPLOY_LABEL}\` have the data from before the deploy, and those with \`+${UNDONE_LABEL}\` the later writes`;

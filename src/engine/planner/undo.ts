@@ -1,11 +1,31 @@
-// Predicts what the undo of a partial deploy does with the data.
+// Plans which services the undo of a deploy starts, and predicts what it does with the data.
 
 import { listNames } from '../../app/changes/model-changes.ts';
 import type { ComparedService } from '../../app/changes/service-change.ts';
+import { appModelOf } from '../../app/model.ts';
+import type { AppRecord } from '../../app/record.ts';
+import { onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
 import type { Step } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
+
+/** Returns the services that have completed. A task has no container if an earlier undo has skipped it. */
+export const finishedServicesOf = (services: readonly string[], { containers }: NodeSurvey): string[] =>
+  services.filter((name) => containers.every(({ service, completed }) => service !== name || completed));
+
+/** Returns the fields of the `stop` step of all services that select the ones for its undo. */
+export function restartFieldsOf(
+  { record, images, survey, oldSurvey = survey }: DeployInput,
+  old: AppRecord,
+): { only?: string[]; tasks?: string[] } {
+  // A move starts the same release, whose tasks can run as in a restart.
+  const isMove = record.master !== old.master && images !== null;
+  if (isMove || !appModelOf(old).skipsTasksInUndo) return onlyRunningField(old);
+  const only = runningServicesOf(old);
+  return { only, tasks: finishedServicesOf(only, oldSurvey) };
+}
 
 /**
  * Returns the services and containers that may write to the volumes for others than the new release.
