@@ -1,4 +1,7 @@
-import type { Container } from '../../docker/containers.ts';
+import { projectModelSchema } from '../../app/settings/model.ts';
+import { replicaCountOf } from '../../app/settings/routes/services.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 
 /**
@@ -27,6 +30,32 @@ export async function normalizeContainerNames(
     const isAlone = !others.some((other) => other.name === name || isNumbered(other));
     if (isAlone && name !== container.name) await engine.renameContainer(container.id, name, { signal });
   }
+}
+
+/**
+ * Removes the stopped containers of services that are about to be recreated with several replicas.
+ * Compose would continue their numbers, and leave the service without a container of number 1. A
+ * container with an anonymous volume stays, because Compose finds that volume only through it.
+ * @param release its `only` selects the services. Absent means all.
+ */
+export async function removeEarlierReplicas(
+  engine: Pick<Engine, 'containers' | 'removeContainer'>,
+  release: { folder: string; project: string; only?: readonly string[] | undefined },
+  signal: AbortSignal,
+): Promise<void> {
+  const { folder, project, only } = release;
+  const { services } = projectModelSchema.parse((await readPinnedModel(folder)) ?? {});
+  const scaled = Object.entries(services)
+    .filter(([name, service]) => replicaCountOf(service) > 1 && (only?.includes(name) ?? true))
+    .map(([name]) => name);
+  if (scaled.length === 0) return;
+  const earlier = (await engine.containers({ project, signal })).filter(
+    ({ service, state, oneOff, workingDir }) =>
+      scaled.includes(service) && state === 'exited' && !oneOff && workingDir !== folder,
+  );
+  for (const container of earlier)
+    if (writableAnonymousVolumes([container]).length === 0)
+      await engine.removeContainer(container.id, { signal });
 }
 
 /** Returns whether the name ends in the container's number, as in `shop-web-2` or `shop_web_2`. */

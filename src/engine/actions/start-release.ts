@@ -12,7 +12,7 @@ import { retainedImageId } from '../../docker/images/image-name.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pollUntil } from '../../lib/retry.ts';
-import { normalizeContainerNames } from './container-names.ts';
+import { normalizeContainerNames, removeEarlierReplicas } from './container-names.ts';
 import { falseIfNotFound } from './images.ts';
 import { excuseInterruption, waitWhileFrozen } from './interruptions.ts';
 import type { EarlierFaults } from './readiness/earlier-faults.ts';
@@ -27,7 +27,7 @@ export interface StartReleaseDeps {
   regainImage: RegainImage;
   engine: StartInOrderDeps['engine'] &
     NetworkRemovalEngine &
-    Pick<Engine, 'logs' | 'renameContainer' | 'imageId' | 'tagImage'>;
+    Pick<Engine, 'logs' | 'removeContainer' | 'renameContainer' | 'imageId' | 'tagImage'>;
 }
 
 /** A release that has been fetched into its directory. */
@@ -133,6 +133,7 @@ export async function createContainers(
   release: FetchedRelease,
   options: StartOptions,
 ): Promise<void> {
+  if (options.forceRecreate) await removeEarlierReplicas(deps.engine, release, options.signal);
   await composeUp(deps, release, { ...options, noStart: true });
   if (!options.forceRecreate) await recreateDetachedContainers(deps, release, options);
 }

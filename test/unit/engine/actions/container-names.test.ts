@@ -1,7 +1,12 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
 import {
   canonicalContainerName,
   normalizeContainerNames,
+  removeEarlierReplicas,
 } from '../../../../src/engine/actions/container-names.ts';
 
 it.each([
@@ -63,4 +68,25 @@ it.each<[string, [string, string, number][], string[]]>([
     new AbortController().signal,
   );
   expect(calls).toEqual(renamed);
+});
+
+it('removes only the earlier stopped containers without data of a service with several replicas', async ({
+  onTestFinished,
+}) => {
+  const folder = await mkdtemp(join(tmpdir(), 'covey-replicas-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  await writePinnedModel(folder, 'foo', { services: { web: { scale: 2 }, db: {} } });
+  const anonymous = { volume: true, writable: true, name: 'a'.repeat(64), target: '/data' };
+  const containers = [
+    { id: 'earlier' },
+    { id: 'running', state: 'running' },
+    { id: 'current', workingDir: folder },
+    { id: 'one-off', oneOff: true },
+    { id: 'with data', mounts: [anonymous] },
+    { id: 'single', service: 'db' },
+  ].map((each) => ({ service: 'web', state: 'exited', workingDir: '/earlier', mounts: [], ...each }));
+  const removed: string[] = [];
+  const engine = { containers: async () => containers, removeContainer: async (id) => removed.push(id) };
+  await removeEarlierReplicas(engine, { folder, project: 'foo' }, new AbortController().signal);
+  expect(removed).toEqual(['earlier']);
 });
