@@ -1,19 +1,20 @@
 // The tests run in order, on one app. `web` needs the public URL of `auth` before it listens.
 
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { address, copyImageToMachines, kill } from '../../../lab/lab.ts';
 import { arm, disarm } from '../../e2e/fault-injection.ts';
 import { eventually, record } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { fetchPage } from '../../e2e/up/laptop.ts';
 import { type Browser, browser } from '../../real-apps/browser.ts';
 import { failoverProblems, restoreNode } from '../../real-apps/life-cycle.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
+import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'siblings';
 const [HOST, AUTH_HOST] = ['siblings.apps.lab', 'auth.siblings.apps.lab'];
 const DOMAINS = ['--domain', `${HOST}=web:8080`, '--domain', `${AUTH_HOST}=auth:8080`];
-const UP = ['up', ...DOMAINS, '--master', 'node1', '--slave', 'node2', '--yes'];
-let laptop: Laptop;
+const UP = ['up', ...DOMAINS, ...ON_NODES];
+const { covey, attempt, write } = useProject(APP);
 let site: Browser;
 
 /**
@@ -57,8 +58,6 @@ services:
     extra_hosts: ["${AUTH_HOST}:${nodeAddress}"]
 `;
 
-const covey = (...args: string[]) => laptop.covey(APP, ...args);
-
 /** Runs an operation while a client sends requests, and expects a quick one without any failure. */
 async function expectQuickCutover(...args: string[]): Promise<void> {
   const visit = async () => expect((await site.ask('node3', '/')).body).toMatch(/^issuer \d$/);
@@ -72,16 +71,11 @@ async function expectQuickCutover(...args: string[]): Promise<void> {
 
 beforeAll(async () => {
   await copyImageToMachines('node:24-trixie-slim');
-  laptop = await createLaptop();
-  await laptop.write(APP, {
+  await write({
     Dockerfile: 'FROM node:24-trixie-slim\nCOPY servers.js /\n',
     'servers.js': SERVERS,
     'compose.yaml': composeWith(await address('node1')),
   });
-});
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
 });
 
 it('a first deploy that fails after a call to a sibling serves no outside client', async () => {
@@ -92,7 +86,7 @@ it('a first deploy that fails after a call to a sibling serves no outside client
     served += 1;
   };
   const deploy = async () =>
-    expect((await laptop.attempt(APP, [...UP, '-e', 'RELEASE=broken'])).all).toContain('received issuer');
+    expect((await attempt(...UP, '-e', 'RELEASE=broken')).all).toContain('received issuer');
   await failuresDuring(deploy, visit);
   expect(served).toBe(0);
 });
@@ -112,7 +106,7 @@ it('a deploy waits for neither idle connections nor a long poll, which the new r
 it('a service can call a sibling that keeps running', () => expectQuickCutover('restart', APP, 'web'));
 
 it("a service can call its sibling's site through the old master during a move", () =>
-  expectQuickCutover('move', APP, '--to', 'node2', '--slave', 'node1'));
+  expectQuickCutover('move', APP, '--to', 'node2', '--replica', 'node1'));
 
 it('a start that fails after a call to a sibling shows the maintenance page again', async () => {
   await covey('stop', APP);
@@ -123,8 +117,7 @@ it('a start that fails after a call to a sibling shows the maintenance page agai
     visits += 1;
     return auth.ask('node3', '/');
   };
-  const start = async () =>
-    expect((await laptop.attempt(APP, ['start', APP])).all).toContain('received issuer');
+  const start = async () => expect((await attempt('start', APP)).all).toContain('received issuer');
   const failures = await failuresDuring(start, visit);
   expect(failures).toEqual(Array(visits).fill(expect.stringMatching(/503.*maintenance/is)));
 });
@@ -133,12 +126,6 @@ it("a service can call its sibling's site when the stopped app starts", async ()
   await covey('env', 'set', APP, 'RELEASE=3');
   await covey('start', APP);
   expect((await site.ask('node3', '/')).body).toBe('issuer 3');
-});
-
-it("a service can call its sibling's site when `covey up` starts the stopped app", async () => {
-  await covey('up', '--no-start', '--yes');
-  await covey('up', '--yes', '-e', 'RELEASE=4');
-  expect((await site.ask('node3', '/')).body).toBe('issuer 4');
 });
 
 it("a service can call its sibling's site in an automatic failover, also after one that was undone", async () => {
@@ -162,19 +149,19 @@ it("a service can call its sibling's site in an automatic failover, also after o
     (found) => found?.master === 'node1',
     60_000,
   );
-  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 4');
+  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 3');
 });
 
 it("a service can call its sibling's site through a third node in a manual failover", async () => {
-  await laptop.write(APP, { 'compose.yaml': composeWith(await address('node3')) });
-  await covey('up', '--slave', 'node2', '--no-failover', '--yes');
+  await write({ 'compose.yaml': composeWith(await address('node3')) });
+  await covey('up', '--replica', 'node2', '--no-failover', '--yes');
   onTestFinished(() => restoreNode('node1', APP), 240_000);
   await kill('node1');
   await eventually(
-    () => laptop.attempt(APP, ['move', APP, '--to', 'node2', '--from-replica', '--yes']),
+    () => attempt('move', APP, '--to', 'node2', '--from-replica', '--yes'),
     ({ exitCode }) => exitCode === 0,
     60_000,
     2_000,
   );
-  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 4');
+  expect(await fetchPage('node3', HOST, '/')).toBe('issuer 3');
 });

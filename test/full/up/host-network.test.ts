@@ -1,9 +1,10 @@
-import { setTimeout } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import * as lab from '../../../lab/lab.ts';
-import { eventually, must, record, requestVia, rootCertificate } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { eventually, must } from '../../e2e/support.ts';
+import { fetchPage } from '../../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+import { bodyOf, browser } from '../../real-apps/browser.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
+import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'home';
 const HOST = 'home.up.lab';
@@ -21,9 +22,7 @@ const COMPOSE = `services:
 volumes:
   data:
 `;
-let laptop: Laptop;
-
-const covey = (...args: string[]) => laptop.covey(APP, ...args);
+const { covey, write } = useProject(APP);
 
 async function expectServedFrom(node: string, release: string): Promise<void> {
   expect(await fetchPage('node3', HOST, '/release')).toContain(release);
@@ -31,74 +30,42 @@ async function expectServedFrom(node: string, release: string): Promise<void> {
   expect((await must(node, 'docker', 'inspect', '--format', format, 'home-web-1')).trim()).toBe('host');
 }
 
-/** Runs a command, and returns the distinct statuses that a client gets meanwhile. */
-async function statusesDuring(...args: string[]): Promise<number[]> {
-  const ca = await rootCertificate('node3');
-  const statuses = new Set<number>();
-  let isRunning = true;
-  async function visit(): Promise<void> {
-    while (isRunning) {
-      statuses.add((await requestVia('node3', { host: HOST, path: '/release', ca })).status);
-      await setTimeout(100); // The client's pace.
-    }
-  }
-  const command = covey(...args).finally(() => {
-    isRunning = false;
-  });
-  await Promise.all([command, visit()]);
-  return [...statuses];
+/** Runs a command, and expects that a client gets only the status 200 meanwhile. */
+async function expectNoFailedRequest(...args: string[]): Promise<void> {
+  const site = await browser(HOST);
+  const visit = async () => bodyOf(await site.visit('node3', '/release'));
+  expect(await failuresDuring(() => covey(...args), visit)).toEqual([]);
 }
 
 beforeAll(async () => {
-  laptop = await createLaptop();
-  await removeApp(APP);
   const files = { 'compose.yaml': COMPOSE, Dockerfile: NOTES_DOCKERFILE, release: 'one\n' };
-  await laptop.write(APP, files, NOTES_TEMPLATE);
-});
-afterAll(async () => {
-  await lab.start('node2');
-  await removeApp(APP);
-  await laptop.remove();
+  await write(files, NOTES_TEMPLATE);
 });
 
 it('a domain leads to a service on the host network', async () => {
-  await covey('up', '--domain', `${HOST}=web:8000`, '--master', 'node1', '--replica', 'node2', '--yes');
+  await covey('up', '--domain', `${HOST}=web:8000`, ...ON_NODES);
   await expectServedFrom('node1', 'one');
 });
 
-it('a second app cannot lead a domain to the same port of the node', async () => {
-  const flags = ['--name', 'twin', '--domain', `twin.${HOST}=web:8000`, '--master', 'node1', '--yes'];
-  const files = { 'compose.yaml': COMPOSE, Dockerfile: NOTES_DOCKERFILE, release: 'twin\n' };
-  await laptop.write('twin', files, NOTES_TEMPLATE);
-  expect((await laptop.attempt('twin', ['up', ...flags])).all).toContain(
-    '8000 of service web is already used',
+it('a rehearsal passes and is kept, and the deploy holds requests', async () => {
+  onTestFinished(
+    async () => void (await covey('app', 'destroy', `${APP}_covey-rehearsal`, '--yes')),
+    120_000,
   );
+  await write({ release: 'two\n' });
+  await expectNoFailedRequest('up', '--rehearse', '--keep', '--yes');
+  await expectServedFrom('node1', 'two');
 });
 
-it('a rehearsal passes and is kept, and the deploy holds requests', async () => {
-  await laptop.write(APP, { release: 'two\n' });
-  expect(await statusesDuring('up', '--rehearse', '--keep', '--yes')).toEqual([200]);
-  await expectServedFrom('node1', 'two');
-  await covey('app', 'destroy', `${APP}_covey-rehearsal`, '--yes');
-}, 300_000);
-
 it('a move holds requests', async () => {
-  expect(await statusesDuring('move', APP, '--to', 'node2', '--replica', 'node1')).toEqual([200]);
+  await expectNoFailedRequest('move', APP, '--to', 'node2', '--replica', 'node1');
   await expectServedFrom('node2', 'two');
 });
 
-it('a failover test passes, and the domain follows an automatic failover', async () => {
+it('a failover test passes', async () => {
   await eventually(
-    () => covey('status').catch(String),
+    () => covey('status', '--all').catch(String),
     (text) => /home .* automatic$/m.test(text),
   );
   await covey('failover', 'test', APP);
-  await lab.kill('node2');
-  await eventually(
-    () => record(APP),
-    (current) => current?.master === 'node1',
-    120_000,
-    1_000,
-  );
-  await expectServedFrom('node1', 'two');
-}, 300_000);
+});

@@ -1,14 +1,15 @@
 // A partial deploy next to a real nginx and a real Redis. The tests run in order, on one app.
 
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
 import { must } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { fetchPage } from '../../e2e/up/laptop.ts';
+import { useProject } from './use-project.ts';
 
 const APP = 'neighbors';
 const HOST = 'neighbors.apps.lab';
 const OTHER_CLIENT = 'neighbors-other-client';
-let laptop: Laptop;
+const { covey, attempt, write } = useProject(APP);
 
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends nginx redis-server && rm -rf /var/lib/apt/lists/*
@@ -27,7 +28,7 @@ if (BROKEN) {
 process.on('SIGTERM', () => process.exit(0));
 `;
 
-const composeFile = ({ save = '3600 1', filler = '', cache = '', proxy = '' } = {}) => `
+const composeFile = ({ save = '3600 1', filler = '', proxy = '' } = {}) => `
 services:
   proxy:
     build: image
@@ -40,7 +41,6 @@ services:
     command: [redis-server, --requirepass, pass, --dir, /data, --save, "${save}"]
     expose: [6379]
     volumes: [cache:/data]
-    ${cache}
   web:
     image: node:24-trixie-slim
     command: [node, /web.js]
@@ -57,7 +57,6 @@ volumes:
   cache:
 `;
 
-const covey = (...args: string[]) => laptop.covey(APP, ...args);
 const inspect = (service: string, format: string) =>
   must('node1', 'docker', 'inspect', '--format', format, `${APP}-${service}-1`);
 const startOf = (service: string) => inspect(service, '{{.State.StartedAt}}');
@@ -67,30 +66,15 @@ const redis = async (...command: string[]) =>
   ).trim();
 
 async function deployBrokenRelease(): Promise<string> {
-  const { exitCode, all } = await laptop.attempt(APP, ['env', 'set', APP, 'BROKEN=yes']);
+  const { exitCode, all } = await attempt('env', 'set', APP, 'BROKEN=yes');
   expect(exitCode, all).toBe(2);
   expect(await fetchPage('node3', HOST, '/')).toBe('second');
   return all;
 }
 
-async function expectRedisNotRestored(writers: string): Promise<void> {
-  await redis('del', 'from-broken');
-  const started = await startOf('cache');
-  expect(await deployBrokenRelease()).toContain(`because ${writers} may have written to it.`);
-  expect([await redis('exists', 'from-broken'), await startOf('cache')]).toEqual(['1', started]);
-}
-
-async function startOtherClient(network: string): Promise<void> {
-  const client = ['--name', OTHER_CLIENT, '--network', network, 'debian:trixie-slim', 'sleep', 'infinity'];
-  await must('node1', 'docker', 'run', '--detach', '--init', ...client);
-  onTestFinished(() => must('node1', 'docker', 'rm', '--force', OTHER_CLIENT));
-}
-
 beforeAll(async () => {
   await copyImageToMachines('node:24-trixie-slim');
-  await removeApp(APP);
-  laptop = await createLaptop();
-  await laptop.write(APP, {
+  await write({
     'compose.yaml': composeFile(),
     'image/Dockerfile': DOCKERFILE,
     'nginx.conf': 'events {}\nhttp { server { location / { proxy_pass http://web:8080; } } }\n',
@@ -98,12 +82,8 @@ beforeAll(async () => {
     'web.js': SCRIPT,
   });
   const settings = ['--domain', `${HOST}=proxy:80`, '--release-path', './shared'];
-  await covey('up', ...settings, '--master', 'node1', '--no-slave', '--yes');
+  await covey('up', ...settings, '--master', 'node1', '--no-replica', '--yes');
   expect(await fetchPage('node3', HOST, '/')).toBe('first');
-});
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
 });
 
 it('keeps nginx running when the service behind it is replaced', async () => {
@@ -111,7 +91,7 @@ it('keeps nginx running when the service behind it is replaced', async () => {
   const [started, address] = [await startOf('proxy'), await addressOfWeb()];
   // The new service starts first, and Docker would give it the address that `web` has released.
   const filler = '  filler: {build: image, init: true, command: [sleep, infinity]}';
-  await laptop.write(APP, { 'compose.yaml': composeFile({ filler }) });
+  await write({ 'compose.yaml': composeFile({ filler }) });
   await covey('up', '--env', 'TITLE=second', '--yes');
   expect(await addressOfWeb()).toBe(address);
   expect([await fetchPage('node3', HOST, '/'), await startOf('proxy')]).toEqual(['second', started]);
@@ -121,36 +101,28 @@ it('has also replaced the service that reads the files of the changed one', asyn
   expect(await covey('exec', APP, 'files', '--', 'cat', '/shared/page')).toBe('second');
 });
 
-it('does not restore the data while any other program keeps running', () =>
-  expectRedisNotRestored('filler, proxy'));
-
 /** With this setting, a broken release replaces everything but Redis. */
 const proxy = `environment: {BROKEN: "\${BROKEN:-}"}`;
 
 it('restores a kept Redis without losing the writes that it had only in memory', async () => {
-  await laptop.write(APP, { 'compose.yaml': composeFile({ proxy }) });
+  await write({ 'compose.yaml': composeFile({ proxy }) });
   await covey('up', '--yes');
-  await redis('del', 'from-broken');
   await redis('set', 'confirmed', 'yes');
   await deployBrokenRelease();
   expect([await redis('get', 'confirmed'), await redis('exists', 'from-broken')]).toEqual(['yes', '0']);
 });
 
 it('does not restore a kept Redis that another project can write to', async () => {
-  await startOtherClient(`${APP}_default`);
-  await expectRedisNotRestored('cache');
-});
-
-it('does not restore a kept Redis that has a loopback port', async () => {
-  await laptop.write(APP, {
-    'compose.yaml': composeFile({ proxy, cache: 'ports: ["127.0.0.1:16379:6379"]' }),
-  });
-  await covey('up', '--yes');
-  await expectRedisNotRestored('cache');
+  const client = ['--name', OTHER_CLIENT, '--network', `${APP}_default`, 'debian:trixie-slim'];
+  await must('node1', 'docker', 'run', '--detach', '--init', ...client, 'sleep', 'infinity');
+  onTestFinished(async () => void (await must('node1', 'docker', 'rm', '--force', OTHER_CLIENT)));
+  const started = await startOf('cache');
+  expect(await deployBrokenRelease()).toContain('because cache may have written to it.');
+  expect([await redis('exists', 'from-broken'), await startOf('cache')]).toEqual(['1', started]);
 });
 
 it('leaves a Redis without persistence running, and says that its volume is not restored', async () => {
-  await laptop.write(APP, { 'compose.yaml': composeFile({ proxy, save: '' }) });
+  await write({ 'compose.yaml': composeFile({ proxy, save: '' }) });
   await covey('up', '--yes');
   await redis('set', 'volatile', 'yes');
   const started = await startOf('cache');

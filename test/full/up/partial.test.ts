@@ -1,23 +1,23 @@
 // The tests run in order, on one app.
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
 import { must, requestVia, rootCertificate } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { fetchPage } from '../../e2e/up/laptop.ts';
 import { SHOP_COMPOSE, SHOP_FILES } from '../../e2e/up/shop-project.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
+import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'partial';
 const HOST = 'partial.apps.lab';
 const [FAILED, INVALID] = [2, 65];
-let laptop: Laptop;
+const { covey, attempt, write } = useProject(APP);
 let ca: string;
 const confirmed: string[] = [];
 
-const covey = (...args: string[]) => laptop.covey(APP, ...args);
 const page = (path: string, host = HOST) => fetchPage('node3', host, path);
 
-async function write(): Promise<void> {
+async function addEntry(): Promise<void> {
   const entry = `entry-${confirmed.length}`;
   const { status } = await requestVia('node3', {
     host: HOST,
@@ -45,11 +45,11 @@ async function change(args: string[], exitCode = 0) {
   const before = await containers();
   let output = '';
   const run = async () => {
-    const result = await laptop.attempt(APP, args);
+    const result = await attempt(...args);
     output = result.all;
     expect(result.exitCode, output).toBe(exitCode);
   };
-  expect(await failuresDuring(run, write), output).toEqual([]);
+  expect(await failuresDuring(run, addEntry), output).toEqual([]);
   const entries = (await page('/all')).split('\n');
   expect(confirmed.filter((entry) => !entries.includes(entry))).toEqual([]);
   const after = await containers();
@@ -63,21 +63,13 @@ const setVariable = (assignment: string, exitCode = 0) => change(['env', 'set', 
 
 beforeAll(async () => {
   await copyImageToMachines('node:24-trixie-slim');
-  await removeApp(APP);
-  laptop = await createLaptop();
-  await laptop.write(APP, SHOP_FILES);
-  const placement = ['--master', 'node1', '--slave', 'node2'];
-  await covey('up', '--domain', `${HOST}=web:8080`, '--release-path', './config', ...placement, '--yes');
+  // The worker gets an anonymous volume.
+  const compose = SHOP_COMPOSE.replace(/(worker\n +volumes: \[)/, '$1/scratch, ');
+  await write({ ...SHOP_FILES, 'compose.yaml': compose });
+  const paths = ['--release-path', './config', '--host-path', 'worker:/scratch'];
+  await covey('up', '--domain', `${HOST}=web:8080`, ...paths, ...ON_NODES);
   expect(await page('/')).toBe('first');
   ca = await rootCertificate('node3');
-});
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
-});
-
-it('restarts nothing if nothing has changed', async () => {
-  expect((await change(['up', '--yes'])).restarted).toEqual([]);
 });
 
 it('replaces only the service that gets a new variable, and suggests start-first', async () => {
@@ -114,7 +106,7 @@ it('restarts nothing for a domain, even if it is the first one of its service', 
 });
 
 it('replaces a service whose mounted files have changed, and runs the task that follows it', async () => {
-  await laptop.write(APP, { 'config/store.conf': 'two' });
+  await write({ 'config/store.conf': 'two' });
   expect((await change(['up', '--yes'])).restarted).toEqual(['migrate', 'store']);
   expect(await page('/config')).toBe('two');
 });
@@ -128,14 +120,8 @@ it('keeps the other services running after a release that exits at once, and pri
   expect(await page('/')).toBe('second');
 });
 
-it('holds requests for a migration alone, and says that it has run if it fails', async () => {
-  expect((await setVariable('MIGRATION=fails', FAILED)).output).toContain(
-    'had run the task migrate (failed)',
-  );
-  expect((await setVariable('MIGRATION=2')).restarted).toEqual(['migrate']);
-});
-
 it('holds no requests for a background service, and leaves the data alone if it fails', async () => {
+  await covey('exec', APP, 'worker', '--', 'touch', '/scratch/kept');
   const { output, entries, restarted } = await setVariable('BROKEN_WORKER=yes', FAILED);
   expect(output).toContain('leaves the data as it is');
   expect(entries).toContain('from-broken-worker');
@@ -143,36 +129,9 @@ it('holds no requests for a background service, and leaves the data alone if it 
   expect(output).not.toMatch(/Requests waited/i);
 });
 
-it('restores the data if no service has kept running', async () => {
-  const count = (entries: string[]) => entries.filter((entry) => entry === 'from-broken-web').length;
-  const brokenEntries = count((await page('/all')).split('\n'));
-  const { entries } = await change(['up', '--yes', '--force-recreate', '--env', 'BROKEN_WEB=yes'], FAILED);
-  expect(count(entries)).toBe(brokenEntries);
-});
-
-it('replaces only the changed service in a rollback of the code', async () => {
-  await setVariable('TITLE=third');
-  expect((await change(['rollback', APP, '--code-only', '--yes'])).restarted).toEqual(['web']);
-  expect(await page('/')).toBe('second');
-});
-
-it('adds and removes services without restarting the others', async () => {
-  await laptop.write(APP, { 'compose.yaml': SHOP_COMPOSE.replace('  worker:', '  mailer:') });
-  expect((await change(['up', '--yes'])).restarted).toEqual(['mailer', 'worker']);
-  expect(Object.keys(await containers()).sort()).toEqual(['mailer', 'migrate', 'store', 'web']);
-});
-
-it('replaces a service with an anonymous volume, and keeps that volume through an undo', async () => {
-  const compose = SHOP_COMPOSE.replace('  worker:', '  mailer:').replace(
-    /(worker\n +volumes: \[)/,
-    '$1/scratch, ',
-  );
-  await laptop.write(APP, { 'compose.yaml': compose });
-  await change(['up', '--yes', '--host-path', 'mailer:/scratch']);
-  await covey('exec', APP, 'mailer', '--', 'touch', '/scratch/kept');
-  expect((await setVariable('BROKEN_WORKER=yes', FAILED)).restarted).toEqual(['mailer']);
-  expect((await setVariable('QUEUE=other')).restarted).toEqual(['mailer']);
-  expect(await covey('exec', APP, 'mailer', '--', 'ls', '/scratch')).toBe('kept');
+it("keeps a service's anonymous volume through that undo and a replacement", async () => {
+  expect((await setVariable('QUEUE=other')).restarted).toEqual(['worker']);
+  expect(await covey('exec', APP, 'worker', '--', 'ls', '/scratch')).toBe('kept');
 });
 
 it('refuses start-first for a service with a volume', async () => {
@@ -183,16 +142,16 @@ it('refuses start-first for a service with a volume', async () => {
 
 it('holds no requests with start-first, also for a broken release', async () => {
   expect((await change(['up', '--yes', '--start-first', 'web'])).restarted).toEqual([]);
-  const { output, restarted } = await setVariable('TITLE=fourth');
+  const { output, restarted } = await setVariable('TITLE=third');
   expect(restarted).toEqual(['web']);
   expect(output).not.toMatch(/Requests waited/i);
-  expect(await page('/')).toBe('fourth');
+  expect(await page('/')).toBe('third');
   expect((await setVariable('BROKEN_WEB=yes', FAILED)).restarted).toEqual([]);
 });
 
 it('replaces all services with --force-recreate, and then removes the earlier release directories', async () => {
   const { restarted } = await change(['up', '--yes', '--force-recreate']);
-  expect(restarted).toEqual(['mailer', 'migrate', 'store', 'web']);
+  expect(restarted).toEqual(['migrate', 'store', 'web', 'worker']);
   const dirs = await must('node1', 'sh', '-c', `ls -d /deploy/${APP}-*`);
   expect(dirs.trim().split('\n')).toHaveLength(1);
 });

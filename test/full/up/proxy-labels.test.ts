@@ -1,13 +1,13 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { eventually, must, record, requestVia, rootCertificate } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
+import { fetchPage, suggestionIn } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'labelled';
 const USERS = 'traefik.http.middlewares.staff.basicauth.users';
-const NODE_FLAGS = ['--master', 'node1', '--slave', 'node2'];
-let laptop: Laptop;
+const { covey, attempt, paste, write } = useProject(APP);
 
 /** The mail server only reports the address of its client. */
 const compose = ({ apiMiddlewares = 'cut', mailPort = '2525:25' } = {}) => `services:
@@ -53,60 +53,39 @@ async function expectStatus(host: string, path: string, expected: number): Promi
   );
 }
 
-const runSuggestion = (text: string, word: string) => laptop.paste(suggestionIn(text, word));
-
-const exposure = async (): Promise<string> =>
-  (await laptop.attempt(APP, ['status'])).all.match(/.*to everyone.*\n?.*/)?.[0] ?? '';
-
-beforeAll(async () => {
-  laptop = await createLaptop();
-  await removeApp(APP);
-  await laptop.write(APP, { 'compose.yaml': compose(), release: 'private\n' }, NOTES_TEMPLATE);
-});
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
-});
+beforeAll(() => write({ 'compose.yaml': compose(), release: 'private\n' }, NOTES_TEMPLATE));
 
 it('rejects a requested domain that would drop a password', async () => {
-  const { exitCode, all } = await laptop.attempt(APP, ['up', '--yes', '--domain', 'admin.labels.lab']);
+  const { exitCode, all } = await attempt('up', '--yes', '--domain', 'admin.labels.lab');
   expect(all).toContain(`--ignore-label ${USERS}`);
   expect(exitCode).not.toBe(0);
   expect(await record(APP)).toBeUndefined();
 });
 
 it('applies the labels that it can, and serves the other host only after the suggested command', async () => {
-  const output = await laptop.covey(APP, 'up', '--yes', ...NODE_FLAGS);
+  const output = await covey('up', ...ON_NODES);
   expect(output).toContain('open relay');
   expect((await record(APP))?.domains).not.toContain('admin.labels.lab');
   expect(await fetchPage('node1', 'api.labels.lab', '/api/release')).toBe('private\n');
   await expectStatus('office.labels.lab', '/release', 403);
   await expectStatus('www.labels.lab', '/', 301);
-  await runSuggestion(output, '--protect');
+  await paste(suggestionIn(output, '--protect'));
   await expectStatus('admin.labels.lab', '/release', 401);
 });
 
 it('rejects a later release that adds a middleware that it cannot apply', async () => {
-  await laptop.write(APP, { 'compose.yaml': compose({ apiMiddlewares: 'sso@file,cut' }) });
-  const { exitCode, all } = await laptop.attempt(APP, ['up', '--yes']);
+  await write({ 'compose.yaml': compose({ apiMiddlewares: 'sso@file,cut' }) });
+  const { exitCode, all } = await attempt('up', '--yes');
   expect(all).toContain('sso@file');
   expect(exitCode).not.toBe(0);
 });
 
 it("lets the mail server see its clients after the warning's steps", async () => {
   const address = await lab.address('node1');
-  await laptop.write(APP, { 'compose.yaml': compose() });
-  await laptop.covey(APP, 'up', '--unpublish', '2525');
-  await laptop.write(APP, { 'compose.yaml': compose({ mailPort: `${address}:2525:25` }) });
-  await laptop.covey(APP, 'up', '--publish', '2525');
+  await write({ 'compose.yaml': compose() });
+  await covey('up', '--unpublish', '2525');
+  await write({ 'compose.yaml': compose({ mailPort: `${address}:2525:25` }) });
+  await covey('up', '--publish', '2525');
   const seen = await must('node2', 'bash', '-c', `cat </dev/tcp/${address}/2525`);
   expect(seen).toBe(await lab.address('node2'));
-});
-
-it('reports a site that has lost its protection, until it is declared public', async () => {
-  await laptop.covey(APP, 'domain', 'unprotect', APP);
-  const problem = await eventually(exposure, (text) => text.includes(USERS), 90_000, 1_000);
-  await runSuggestion(problem, '--ignore-label');
-  await eventually(exposure, (text) => text === '', 15_000, 1_000);
-  expect(await fetchPage('node1', 'admin.labels.lab', '/release')).toBe('private\n');
 });

@@ -1,14 +1,15 @@
 // The tests run in order, on one app. Docker itself would run its first health checks after an hour.
 
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { fetchPage } from '../../e2e/up/laptop.ts';
 import { type Browser, browser } from '../../real-apps/browser.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
+import { useProject } from './use-project.ts';
 
 const APP = 'ready';
 const HOST = 'ready.apps.lab';
-let laptop: Laptop;
+const { covey, attempt, write } = useProject(APP);
 let site: Browser;
 
 /** The database listens only after its health check has begun to pass, as during an initialization. */
@@ -36,29 +37,25 @@ services:
     depends_on: {db: {condition: service_healthy}}
 `;
 
-const covey = (...args: string[]) => laptop.covey(APP, ...args);
 const visit = () => site.ask('node3', '/');
 
 beforeAll(async () => {
   await copyImageToMachines('node:24-trixie-slim');
-  laptop = await createLaptop();
-  await laptop.write(APP, {
+  await write({
     Dockerfile: 'FROM node:24-trixie-slim\nCOPY servers.js /\n',
     'servers.js': SERVERS,
     'compose.yaml': COMPOSE,
   });
 });
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
-});
 
 it('starts a service once its database is healthy and accepts clients, and reports both as healthy', async () => {
-  await covey('up', '--domain', `${HOST}=web:8080`, '--master', 'node1', '--no-slave', '--yes');
+  await covey('up', '--domain', `${HOST}=web:8080`, '--master', 'node1', '--no-replica', '--yes');
   expect(await fetchPage('node3', HOST, '/')).toBe('served');
   site = await browser(HOST);
   const healthOf = async () =>
-    JSON.parse(await covey('app', APP, '--json')).containers.map(({ health }) => health);
+    JSON.parse(await covey('app', 'show', APP, '--json')).containers.map(
+      ({ health }: { health: string }) => health,
+    );
   await expect.poll(healthOf, { timeout: 30_000 }).toEqual(['healthy', 'healthy']);
 });
 
@@ -68,7 +65,7 @@ it('holds requests in a restart until the site no longer returns a server error'
 
 it('undoes a release that keeps returning a server error, and serves the held requests', async () => {
   const deploy = async () => {
-    const { exitCode, all } = await laptop.attempt(APP, ['env', 'set', APP, 'BROKEN=yes']);
+    const { exitCode, all } = await attempt('env', 'set', APP, 'BROKEN=yes');
     expect(all).toMatch(/ready-web-1 still responds to GET \/ on port 8080 with status 500/);
     expect(exitCode).not.toBe(0);
   };
@@ -80,7 +77,7 @@ it('still runs the hooks and copies the configs of services that it starts by th
     configs: [greeting]
 configs: {greeting: {content: hello}}
 `;
-  await laptop.write(APP, { 'compose.yaml': COMPOSE + additions });
+  await write({ 'compose.yaml': COMPOSE + additions });
   expect(await failuresDuring(() => covey('up', '--yes'), visit)).toEqual([]);
   expect(await covey('exec', APP, 'web', '--', 'cat', '/started', '/greeting')).toBe('hello');
   await covey('stop', APP, 'web');

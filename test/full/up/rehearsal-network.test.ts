@@ -1,16 +1,17 @@
 // The lab's git server stands for a host on the internet.
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { images, names } from '../../../lab/settings.ts';
 import { projectOf } from '../../../src/app/identity.ts';
+import { waitUntilHealthy } from '../../e2e/automatic-takeover-app.ts';
 import { eventually, must } from '../../e2e/support.ts';
-import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'caller';
 const HOST = 'caller.covey.test';
 const OUTSIDE = `${names.git}.${names.network}`;
 const MASTER = `${names.machine('node1')}.${names.network}`;
-let laptop: Laptop;
+const { covey, attempt, write } = useProject(APP);
 
 /** Connects to each target when it starts, and serves the reached ones as the title of its page. */
 const SERVER = `
@@ -49,64 +50,51 @@ async function writeProject(allowed: string[], variables: object = {}): Promise<
     volumes: { data: null },
     'x-covey': { rehearsal: { 'allow-hosts': allowed } },
   };
-  await laptop.write(APP, { 'compose.yaml': JSON.stringify(project), 'server.cjs': SERVER });
+  await write({ 'compose.yaml': JSON.stringify(project), 'server.cjs': SERVER });
 }
 
 beforeAll(async () => {
   await lab.copyImageToMachines(images.node);
-  laptop = await createLaptop();
   await writeProject([]);
-  await laptop.covey(
-    APP,
-    'up',
-    '--domain',
-    `${HOST}=web:8000`,
-    '--master',
-    'node1',
-    '--slave',
-    'node2',
-    '--yes',
-  );
-});
-
-afterAll(async () => {
-  await removeApp(APP);
-  await laptop.remove();
+  await covey('up', '--domain', `${HOST}=web:8000`, ...ON_NODES);
 });
 
 it('a release that needs a host fails the rehearsal, and the hint names the setting', async () => {
   await writeProject([], { NEEDS: 'web' });
-  const { exitCode, all } = await laptop.attempt(APP, ['up', '--rehearse']);
+  const { exitCode, all } = await attempt('up', '--rehearse');
   expect(exitCode).toBe(2);
   expect(all).toMatch(/no license.*x-covey\.rehearsal\.allow-hosts/s);
 });
 
 it('a rehearsal reaches the hosts that its own release allows, but no other port and no node', async () => {
   await writeProject([OUTSIDE, MASTER], { NEEDS: 'web' });
-  const output = await laptop.covey(APP, 'up', '--rehearse');
+  const output = await covey('up', '--rehearse');
   expect(output).toContain('“reached: web”');
   expect(output).toContain(`allowed hosts: ${OUTSIDE}, ${MASTER}`);
   expect(await must('node2', 'docker', 'ps', '--all', '--quiet', '--filter', 'name=covey-relay')).toBe('');
 });
 
 it('a kept rehearsal reaches the same hosts, also after a reboot of its node', async () => {
-  await laptop.covey(APP, 'up', '--rehearse', '--keep');
+  await covey('up', '--rehearse', '--keep');
   const apps: { name: string; trial: { of: string } | null }[] = JSON.parse(
-    await laptop.covey(APP, 'app', 'list', '--json'),
+    await covey('app', 'list', '--json'),
   ).apps;
   const preview = apps.find(({ trial }) => trial?.of === APP)?.name ?? '';
-  onTestFinished(async () => void (await laptop.covey(APP, 'app', 'destroy', preview, '--yes')));
+  onTestFinished(async () => void (await covey('app', 'destroy', preview, '--yes', '--wait')), 120_000);
   // Caddy requests the container, because the site needs a sign-in.
   const get = `exec 3<>/dev/tcp/${projectOf(preview)}-web-1/8000; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3`;
   const page = () => must('node2', 'docker', 'exec', 'covey-caddy', 'bash', '-c', get).catch(String);
   expect(await page()).toContain('reached: web<');
   const print =
     "fetch('http://' + process.argv[1]).then(() => console.log('open'), () => console.log('closed'))";
-  const fromOneOff = (host: string) =>
-    laptop.covey(APP, 'run', preview, 'web', '--', 'node', '-e', print, host);
+  const fromOneOff = (host: string) => covey('run', preview, 'web', '--', 'node', '-e', print, host);
   expect(await fromOneOff(OUTSIDE)).toContain('open');
   expect(await fromOneOff(await lab.address('node1'))).toContain('closed');
 
+  onTestFinished(async () => {
+    await lab.start('node2');
+    await waitUntilHealthy('node2');
+  }, 240_000);
   await lab.kill('node2');
   await lab.start('node2');
   const rules = () =>

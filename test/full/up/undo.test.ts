@@ -161,7 +161,7 @@ describe('if only the database keeps running', () => {
     expect(await rowsOf('migrations')).toContain('2');
   });
 
-  it.for([
+  it.for<[string, string[]]>([
     ['some', []],
     ['all', ['--force-recreate']],
   ])('does not run the old task on data outside the app if %s services are replaced', async ([, flags]) => {
@@ -174,7 +174,7 @@ describe('if only the database keeps running', () => {
 
   it('does not wait for a health check that failed before the deploy', async ({ onTestFinished }) => {
     await must('node1', 'touch', '/etc/undo-test/sick');
-    onTestFinished(() => must('node1', 'rm', '/etc/undo-test/sick'));
+    onTestFinished(async () => void (await must('node1', 'rm', '/etc/undo-test/sick')));
     await eventually(
       () => inspect('web', 'Health.Status'),
       (status) => status.trim() === 'unhealthy',
