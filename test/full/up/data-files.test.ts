@@ -1,10 +1,12 @@
+// The data files of an app from git, in every operation that copies data. The tests run in order.
+
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { clusterMethodNamed } from '../../../src/rpc/proto.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { planEvacuation } from '../../../src/workflows/rolling/evacuation.ts';
 import { connectToPeer } from '../../e2e/peer-connection.ts';
 import { covey, eventually, must, NODES, publish, record, runOn } from '../../e2e/support.ts';
-import { removeApp } from '../../e2e/up/laptop.ts';
+import { removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 
 const APP = 'lowdb';
 const BACKUPS = '/var/lib/buttervolume/lowdb-backups';
@@ -43,13 +45,13 @@ function publishRelease(release: string, branch = 'master') {
   return publish(APP, { compose: COMPOSE_FILE, release, branch, files });
 }
 
-const findPreview = async () => /^lowdb_next\S*/m.exec(await cli('apps'))?.[0] ?? '';
+const findPreview = async () => /^lowdb_next\S*/m.exec(await cli('app', 'list'))?.[0] ?? '';
 
 async function clean(): Promise<void> {
   const preview = await findPreview();
-  if (preview) await cli('destroy', preview, '--yes', '--wait');
+  if (preview) await cli('app', 'destroy', preview, '--yes', '--wait');
   await removeApp(APP);
-  await cli('uncordon', 'node2');
+  await cli('node', 'uncordon', 'node2');
   await cli('backup', 'store', '--remove', '--yes');
   for (const node of NODES) await must(node, 'sh', '-c', `rm -rf ${BACKUPS} /deploy/.written/${APP}*`);
 }
@@ -58,7 +60,7 @@ afterAll(clean);
 
 it('keeps the data files through a deploy, without a question', async () => {
   const { http } = await publishRelease('one');
-  await cli('up', http, '--branch', 'master', '--name', APP, '--master', 'node1', '--no-slave', '--yes');
+  await cli('up', http, '--branch', 'master', '--name', APP, '--master', 'node1', '--no-replica', '--yes');
   await addRow('first');
   await publishRelease('two');
   await cli('up', http, '--branch', 'master', '--name', APP);
@@ -67,33 +69,38 @@ it('keeps the data files through a deploy, without a question', async () => {
 
 it('backs up, verifies and restores the data files', async () => {
   await must('node1', 'mkdir', BACKUPS);
-  const store = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const store = ['covey', 'backup', 'store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
   expect((await runOn('node1', store, { input: 'RESTIC_PASSWORD=correct horse battery' })).exitCode).toBe(0);
   await addRow('second');
-  await cli('backup', APP);
+  await cli('backup', 'create', APP);
   await addRow('third');
-  await cli('verify', APP);
-  await cli('restore', APP, '--from-backup', '--yes');
+  await cli('backup', 'verify', APP);
+  await cli('backup', 'restore', APP, '--yes');
   await expectRows('seed first second');
 });
 
 it('gives a preview its own copy of the data files', async () => {
   await addRow('fourth');
   await publishRelease('one', 'next');
-  await cli('preview', APP, 'next');
+  await cli('app', 'preview', APP, 'next');
   const preview = await findPreview();
   await addRow('preview', preview);
   await expectRows('seed first second fourth preview', preview);
   await expectRows('seed first second fourth');
-  await cli('destroy', preview, '--yes', '--wait');
+  await cli('app', 'destroy', preview, '--yes', '--wait');
 });
 
-it('rolls the data files back, and moves them', async () => {
-  await cli('rollback', APP, '--yes');
+it('rolls the data files back, and suggests a command that returns the discarded rows', async () => {
+  const { stdout, stderr } = await covey('node1', 'rollback', APP, '--yes');
   await expectRows('seed first');
+  await must('node1', 'sh', '-c', `${suggestionIn(stdout + stderr, 'rollback')} --yes`);
+  await expectRows('seed first second fourth');
+});
+
+it('moves the data files', async () => {
   await addRow('fifth');
-  await cli('move', APP, '--to', 'node2', '--slave', 'node3');
-  await expectRows('seed first fifth');
+  await cli('move', APP, '--to', 'node2', '--replica', 'node3');
+  await expectRows('seed first second fourth fifth');
 });
 
 it('replicates a file that the app saves by renaming, and reports no problem', async () => {
@@ -111,7 +118,7 @@ it('replicates a file that the app saves by renaming, and reports no problem', a
 it('neither drains nor resets an app with unprotected writes', async () => {
   await inApp('echo 4711 > order');
   await cli('restart', APP);
-  const { exitCode, stdout, stderr } = await covey('node1', 'drain', 'node2', '--yes');
+  const { exitCode, stdout, stderr } = await covey('node1', 'node', 'drain', 'node2', '--yes');
   expect([exitCode === 0, stdout + stderr]).toEqual([false, expect.stringContaining('./order')]);
   expect([(await record(APP))?.master, await inApp('cat order')]).toEqual(['node2', '4711\n']);
 });

@@ -1,8 +1,12 @@
+// An app writes to databases and other files in its release directory. The tests run in order.
+
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
+import { waitUntilHealthy } from '../../e2e/automatic-takeover-app.ts';
 import { covey, eventually, must, NODES, record } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { ON_NODES } from './use-project.ts';
 
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends sqlite3
@@ -28,7 +32,6 @@ const COMPOSE_FILE = `services:
 const DATABASES = ['/app/db.sqlite3', '/srv/store.db'];
 let app = 'ledger';
 let laptop: Laptop;
-let isNode2Off = false;
 
 const cli = (...args: string[]) => laptop.covey('ledger', ...args);
 const inApp = (...args: string[]) => must('node3', 'covey', 'exec', app, '--', ...args);
@@ -42,13 +45,8 @@ async function expectRows(rows: string): Promise<void> {
 }
 
 async function bootNode2(): Promise<void> {
-  if (isNode2Off) await lab.start('node2');
-  isNode2Off = false;
-  await eventually(
-    () => covey('node2', 'health'),
-    ({ exitCode }) => exitCode === 0,
-    120_000,
-  );
+  await lab.start('node2');
+  await waitUntilHealthy('node2');
 }
 
 async function removeAll(): Promise<void> {
@@ -61,7 +59,7 @@ beforeAll(async () => {
   laptop = await createLaptop();
   await removeAll();
   const files = { 'compose.yaml': COMPOSE_FILE, 'image/Dockerfile': DOCKERFILE, 'start.sh': START_SCRIPT };
-  await laptop.write('ledger', { ...files, 'main.py': 'one\n' });
+  await laptop.write('ledger', files);
   for (const name of ['db.sqlite3', 'store.db']) {
     const database = new DatabaseSync(`${laptop.pathOf('ledger')}/${name}`);
     database.exec("CREATE TABLE rows (text); INSERT INTO rows VALUES ('seed')");
@@ -75,21 +73,10 @@ afterAll(async () => {
 });
 
 it('copies a running database with its write-ahead log when it becomes data', async () => {
-  const nodes = ['--master', 'node1', '--slave', 'node2'];
-  expect(await cli('up', ...nodes, '--release-path', './store.db', '--yes')).toMatch(
-    /db\.sqlite3 .* replicated/,
-  );
+  expect(await cli('up', '--release-path', './store.db', ...ON_NODES)).toMatch(/db\.sqlite3 .* replicated/);
   await addRow('first');
   await cli('volume', 'add', app, './store.db');
   await expectRows('seed first');
-});
-
-it('deploys an edit of the code next to a database, without a question about caches', async () => {
-  await addRow('second');
-  await laptop.write('ledger', { 'main.py': 'two\n' });
-  await cli('up');
-  expect(await inApp('cat', '/app/main.py')).toBe('two\n');
-  await expectRows('seed first second');
 });
 
 it('refuses to leave an unprotected file behind, and names the command that protects it', async () => {
@@ -99,7 +86,7 @@ it('refuses to leave an unprotected file behind, and names the command that prot
   for (const args of [
     ['up', '--force-recreate'],
     ['move', app, '--to', 'node2'],
-    ['rename', app, 'journal'],
+    ['app', 'rename', app, 'journal'],
   ]) {
     const { exitCode, all } = await laptop.attempt('ledger', args);
     expect([args, exitCode === 0, all]).toEqual([args, false, expect.stringContaining('./last order')]);
@@ -111,18 +98,21 @@ it('refuses to leave an unprotected file behind, and names the command that prot
 });
 
 it('keeps the data files through a rename and a move', async () => {
-  await addRow('third');
-  await cli('rename', app, 'journal');
+  await addRow('second');
+  await cli('app', 'rename', app, 'journal');
   app = 'journal';
-  await cli('move', app, '--to', 'node2', '--slave', 'node3');
-  await expectRows('seed first second third');
+  await cli('move', app, '--to', 'node2', '--replica', 'node3');
+  await expectRows('seed first second');
   expect(await inApp('cat', '/app/last order')).toBe('4711\n');
 });
 
 it('waits for an operator if the lost master had unprotected writes, and lists them afterwards', async () => {
-  await inApp('sh', '-c', 'mkdir /app/invoices && echo paid > /app/invoices/1');
+  await inApp(
+    'sh',
+    '-c',
+    'mkdir /app/invoices && echo paid > /app/invoices/1 && sync /app/invoices/1 /app/invoices /app',
+  );
   await eventually(status, (text) => text.includes('./invoices'));
-  isNode2Off = true;
   await lab.kill('node2');
   await eventually(
     () => must('node3', 'sh', '-c', 'docker logs --since 2m covey-peer 2>&1'),
@@ -135,7 +125,7 @@ it('waits for an operator if the lost master had unprotected writes, and lists t
   expect(await cli('move', app, '--to', 'node3', '--from-replica', '--yes', '--wait')).toContain(
     './invoices',
   );
-  await expectRows('seed first second third');
+  await expectRows('seed first second');
   await bootNode2();
   await eventually(
     status,

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { covey, must, publish, runOn } from '../../e2e/support.ts';
+import { covey, must, publish } from '../../e2e/support.ts';
 import { removeApp } from '../../e2e/up/laptop.ts';
+import { ON_NODES } from './use-project.ts';
 
 const APP = 'reused';
-const BACKUPS = '/var/lib/buttervolume/reused-backups';
 const WAIT = { timeout: 30_000, interval: 1_000 };
 const compose = (command = '') => `services:
   web:
@@ -14,24 +14,9 @@ volumes:
   notes:
 `;
 
-/** Runs the CLI on node2, the only node that has the backup directory. */
 const cli = (...args: string[]) => must('node2', 'covey', ...args);
 const inApp = (script: string) => cli('exec', APP, '--', 'sh', '-c', script);
-const up = (url: string) =>
-  covey(
-    'node2',
-    'up',
-    url,
-    '--branch',
-    'master',
-    '--name',
-    APP,
-    '--master',
-    'node1',
-    '--slave',
-    'node2',
-    '--yes',
-  );
+const up = (url: string) => covey('node2', 'up', url, '--branch', 'master', '--name', APP, ...ON_NODES);
 
 async function notices(): Promise<{ reason: string; subject: string; fix: string }[]> {
   const { details } = JSON.parse((await covey('node2', 'status', '--json')).stdout);
@@ -48,44 +33,33 @@ async function runSuggestion(verb: string): Promise<string> {
   return must('node2', 'sh', '-c', `${command} --yes --wait`);
 }
 
-async function clean(): Promise<void> {
-  await removeApp(APP);
-  await cli('backup', 'store', '--remove', '--yes');
-  await runOn('node2', ['rm', '-rf', BACKUPS]);
-}
-beforeAll(clean);
-afterAll(clean);
+beforeAll(() => removeApp(APP));
+afterAll(() => removeApp(APP));
 
-it('clears the notice of a failed first deploy with the command that it names', async () => {
+it('a failed first deploy mentions --no-start, and the command in its notice deletes its data', async () => {
   const { http } = await publish('reused-broken', { compose: compose('echo x > /data/notes; exit 1') });
-  expect((await up(http)).exitCode).not.toBe(0);
+  const { exitCode, stderr } = await up(http);
+  expect(exitCode).not.toBe(0);
+  expect(stderr).toContain('add `--no-start`');
   expect(await runSuggestion('snapshot remove')).toContain('Deleted 1 snapshot on node1.');
   await expect.poll(notices, WAIT).toEqual([]);
 });
 
-it("keeps a destroyed app's data and backups for a new app of its name, until they are deleted", async () => {
+it("keeps a destroyed app's data for a new app of its name, until it is deleted", async () => {
   const { http } = await publish('reused-working', { compose: compose() });
   expect(await up(http)).toMatchObject({ exitCode: 0 });
-  await must('node2', 'mkdir', BACKUPS);
-  const input = 'RESTIC_PASSWORD=correct horse battery';
-  expect(await runOn('node2', ['covey', 'backup-store', BACKUPS], { input })).toMatchObject({ exitCode: 0 });
-  await cli('backup', APP);
   await inApp('echo last > /data/notes');
-  await cli('destroy', APP, '--yes', '--wait');
+  await cli('app', 'destroy', APP, '--yes', '--wait');
 
   const { stdout, stderr } = await up(http);
   expect(stdout + stderr).toMatch(/covey snapshot restore reused --snapshot \S+@\+removed/);
-  expect(await cli('backups', APP)).toContain('(earlier app)');
-  expect(JSON.parse((await covey('node2', 'status', '--json')).stdout).backedUpAt ?? {}).not.toHaveProperty(
-    APP,
-  );
   await runSuggestion('snapshot restore');
   expect(await inApp('cat /data/notes')).toBe('last\n');
   await expect.poll(notices, WAIT).toEqual([]);
 
   await cli('snapshot', 'remove', APP, '--all', '--yes', '--wait');
-  expect(await cli('snapshots', APP)).not.toContain('@+');
-  await cli('destroy', APP, '--yes', '--wait');
+  expect(await cli('snapshot', 'list', APP)).not.toContain('@+');
+  await cli('app', 'destroy', APP, '--yes', '--wait');
   expect(await runSuggestion('snapshot remove')).toMatch(/Deleted \d+ snapshots on node1, node2/);
-  expect((await covey('node2', 'snapshots', APP)).stderr).toContain('no snapshot');
+  expect((await covey('node2', 'snapshot', 'list', APP)).stderr).toContain('no snapshot');
 });

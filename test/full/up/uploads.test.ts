@@ -1,11 +1,13 @@
+// The files and mounts of an uploaded directory. Each test has its own app.
+
 import { rename } from 'node:fs/promises';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { must, NODES } from '../../e2e/support.ts';
 import { createLaptop, findLeaks, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { ON_NODES } from './use-project.ts';
 
-const APPS = ['owners', 'same-name', 'nas', 'nas-staging'];
-const ON_NODES = ['--master', 'node1', '--slave', 'node2', '--yes'];
+const APPS = ['owners', 'edited-files', 'nas', 'nas-staging'];
 const DOCKERFILE = 'FROM debian:trixie-slim\nSTOPSIGNAL SIGKILL\nCMD ["sleep", "infinity"]\n';
 let laptop: Laptop;
 
@@ -14,15 +16,16 @@ const inContainer = async (app: string, script: string) =>
 
 beforeAll(async () => {
   laptop = await createLaptop();
+  await Promise.all(APPS.map(removeApp));
 });
 afterAll(async () => {
   await Promise.all(APPS.map(removeApp));
-  const leftovers = 'rm -rf /root/shop /root/blog /srv/covey-nas /deploy/.written/owners-*';
+  const leftovers = 'rm -rf /srv/covey-nas /deploy/.written/owners-*';
   await Promise.all(NODES.map((node) => must(node, 'sh', '-c', leftovers)));
   await laptop.remove();
 });
 
-it('a container of user 1000 writes to its mounts, and gets .env and copied edits', async () => {
+it.concurrent('a container of user 1000 writes to its mounts, and gets .env and copied edits', async () => {
   await laptop.write('owners', {
     'compose.yaml': `services:
   web:
@@ -57,20 +60,38 @@ it('a container of user 1000 writes to its mounts, and gets .env and copied edit
   expect(await inContainer('owners', `${write} && cat /config/app.conf`)).toBe('second');
 });
 
-it('the CLI on a node does not replace an app with another directory of the same name', async () => {
-  const create = 'mkdir -p "$1" && cd "$1" && printf %s "$2" > Dockerfile && echo "$3" > compose.yaml';
-  const up = (site: string, tag: string) => {
-    const compose = `services: {web: {build: ., environment: {TAG: ${tag}}}}`;
-    const script = `${create} && covey up ${ON_NODES.join(' ')} 2>&1; echo "status $?"`;
-    return must('node1', 'sh', '-c', script, 'sh', `/root/${site}/same-name`, DOCKERFILE, compose);
-  };
-  expect(await up('shop', 'shop')).toContain('status 0');
-  expect(await up('blog', 'blog')).toMatch(/\/root\/shop\/same-name on node1.*status 73/s);
-  expect(await up('shop', 'next')).toContain('status 0');
-  expect(await inContainer('same-name', 'echo $TAG')).toBe('next');
+it.concurrent('the suggested commands copy local edits of data files and of a bound volume', async () => {
+  const app = 'edited-files';
+  const filesWith = (text: string) => ({
+    'app.sqlite': text,
+    'settings.json': text,
+    'src/notes.json': text,
+    'bound/app.ini': text,
+  });
+  await laptop.write(app, {
+    'compose.yaml': `x-covey: {data: [./settings.json, ./src/notes.json]}
+services:
+  web:
+    build: .
+    volumes: ["./app.sqlite:/app.sqlite", "./settings.json:/etc/app.json", "./src:/src", "bound:/bound"]
+volumes:
+  bound: {driver_opts: {type: none, o: bind, device: ./bound}}
+`,
+    Dockerfile: DOCKERFILE,
+    'src/main.py': 'print()\n',
+    ...filesWith('first\n'),
+  });
+  await laptop.covey(app, 'up', '--master', 'node3', '--no-replica', '--yes');
+  await laptop.write(app, filesWith('second\n'));
+  const output = await laptop.covey(app, 'up', '--yes');
+  for (const [, command] of output.matchAll(/^ +`(covey [^`]+)`/gm))
+    await laptop.paste(`cd ${app} && ${command}`);
+  const contents = await inContainer(app, 'cat /app.sqlite /etc/app.json /src/notes.json /bound/app.ini');
+  expect(contents, output).toMatch(/^(second\s*){4}$/);
+  expect(await laptop.covey(app, 'up', '--yes')).not.toContain('Local changes');
 });
 
-it("a second instance on another node writes to an app's storage only with `--share`", async () => {
+it.concurrent("a second instance on another node writes to an app's storage only with `--share`", async () => {
   for (const node of ['node1', 'node2']) await must(node, 'mkdir', '-p', '/srv/covey-nas');
   await laptop.write('nas', {
     'compose.yaml': `x-covey: {host-paths: [media]}
@@ -80,7 +101,7 @@ volumes: {media: {driver_opts: {type: none, o: bind, device: /srv/covey-nas}}}
     Dockerfile: DOCKERFILE,
   });
   await laptop.covey('nas', 'up', ...ON_NODES);
-  const staging = ['up', '--name', 'nas-staging', '--master', 'node2', '--no-slave', '--yes'];
+  const staging = ['up', '--name', 'nas-staging', '--master', 'node2', '--no-replica', '--yes'];
   const refused = await laptop.attempt('nas', staging);
   expect(refused).toMatchObject({ exitCode: 73, all: expect.stringContaining('--share media') });
   expect(await laptop.covey('nas', ...staging, '--data', 'media', '--plan')).not.toContain('also writes');

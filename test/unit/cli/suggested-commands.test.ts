@@ -1,5 +1,5 @@
 // Passes every command that a message quotes through a shell and through the CLI's parser.
-// `test/full/up/suggestions.test.ts` runs the suggestions of common situations against a cluster.
+// The lab tests in `test/full/up` run the suggestions of common situations against a cluster.
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Command, CommanderError } from 'commander';

@@ -1,24 +1,15 @@
+// Several instances of one directory, and the settings that tell them apart. The tests run in order.
+
 import { chmod } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
-import {
-  composeFile,
-  covey,
-  deploy,
-  destroy,
-  dropSnapshots,
-  must,
-  NODES,
-  type PublishedApp,
-  publish,
-  record,
-} from '../../e2e/support.ts';
+import { must, NODES, record } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
-import { NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../../e2e/up/notes-project.ts';
+import { NOTES_TEMPLATE, notesCompose } from '../../e2e/up/notes-project.ts';
+import { ON_NODES } from './use-project.ts';
 
-const APPS = ['shop', 'shop-staging', 'from-git', 'customer'];
+const APPS = ['shop', 'shop-staging', 'from-git'];
 let laptop: Laptop;
 
 const inContainer = (app: string, script: string) =>
@@ -49,11 +40,13 @@ describe('two instances of one directory', () => {
   });
 
   it('share a node, and the second gets a name under the base domain', async () => {
-    const options = ['--generate', 'PASSWORD', '--master', 'node1', '--slave', 'node2', '--yes'];
+    const options = ['--generate', 'PASSWORD', ...ON_NODES];
     await laptop.covey('shop', 'up', '--domain', 'shop.up.lab', ...options);
     await must('node1', 'covey', 'domain', 'base', 'base.lab');
     await laptop.write('shop', { release: 'staging\n' });
     await laptop.covey('shop', 'up', '--name', 'shop-staging', '--unpublish', '9321', ...options);
+    // This waits for the certificates.
+    for (const host of ['shop.up.lab', 'shop-staging.base.lab']) await fetchPage('node3', host, '/release');
     await postForm('shop.up.lab', '/notes', 'live');
     await postForm('shop-staging.base.lab', '/notes', 'staging');
     expect(await fetchPage('node2', 'shop.up.lab', '/notes')).toBe('text=live\n');
@@ -116,108 +109,11 @@ describe('a git repository', () => {
     await laptop.write('from-git', files, NOTES_TEMPLATE);
     const { http } = await lab.publish(laptop.pathOf('from-git'), 'up-source', 'master');
     await must('node1', 'covey', 'domain', 'base', '--remove');
-    await laptop.covey(
-      '.',
-      'up',
-      http,
-      '--branch',
-      'master',
-      '--path',
-      'deploy',
-      '--name',
-      'from-git',
-      '--yes',
-    );
+    const source = [http, '--branch', 'master', '--path', 'deploy'];
+    await laptop.covey('.', 'up', ...source, '--name', 'from-git', '--yes');
     for (const node of NODES) {
       const response = await fetch(`http://${await lab.address(node)}:9322/notes`);
       expect(await response.text()).toBe('committed\n');
     }
-  });
-});
-
-describe('an app that `covey deploy` created', () => {
-  const HOST = 'adopted.lab';
-  const MARKERS = '/local/marker /files/marker /scratch/marker /state/marker';
-  let app: PublishedApp;
-
-  beforeAll(async () => {
-    const mounts = '["data:/data", "local:/local", "./files:/files", "/scratch"]';
-    const compose = composeFile(HOST, '    ports: ["9323:8000"]')
-      .replace('["data:/data"]', mounts)
-      .replace(/^volumes:\n/m, '$&  local:\n');
-    app = await publish('adopted', { compose, files: { Dockerfile: NOTES_DOCKERFILE } });
-    await destroy(app.http);
-    await dropSnapshots(app);
-    await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-    await fetchPage('node3', HOST, '/release');
-    await postForm(HOST, '/notes', 'old');
-    await inContainer(app.name, `echo old | tee ${MARKERS}`);
-  });
-  afterAll(async () => {
-    await destroy(app.http);
-    await dropSnapshots(app);
-  });
-
-  it('is adopted with all of its data', async () => {
-    await laptop.covey('.', 'adopt', app.name, '--yes');
-    expect((await record(app.name))?.volumes).toHaveLength(5);
-    expect(await inContainer(app.name, `cat ${MARKERS} /data/notes`)).toBe('old\nold\nold\nold\ntext=old\n');
-  });
-
-  it('keeps all of its data if the adoption is rolled back', async () => {
-    await laptop.covey('.', 'rollback', app.name, '--yes');
-    expect(await inContainer(app.name, `cat ${MARKERS}`)).toBe('old\nold\nold\nold\n');
-    expect(await fetchPage('node3', HOST, '/notes')).toBe('text=old\n');
-    const published = await fetch(`http://${await lab.address('node1')}:9323/notes`);
-    expect(await published.text()).toBe('text=old\n');
-  });
-});
-
-describe('a tenant', () => {
-  const TENANT = 'up-agency';
-  const BASE = `${REGISTRY}/debian:1`;
-  let token = '';
-
-  beforeAll(async () => {
-    await startRegistry('node1');
-    await push('node1', 'debian:trixie-slim', BASE);
-    await covey('node1', 'user', 'remove', TENANT);
-    const limits = ['--repo', 'covey:*', '--domain', '*.agency.lab', '--apps', '1', '--memory', '1G'];
-    await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
-    token = (await must('node1', 'covey', 'token', 'add', TENANT)).trim();
-    const files = {
-      'compose.yaml': notesCompose().replace('uploads:/uploads', 'uploads:/uploads:z'),
-      Dockerfile: NOTES_DOCKERFILE.replace('debian:trixie-slim', BASE),
-      '.env': 'PASSWORD=of-the-tenant\n',
-    };
-    await laptop.write('customer', files, NOTES_TEMPLATE);
-  });
-  afterAll(async () => {
-    await removeApp('customer');
-    await covey('node1', 'user', 'remove', TENANT);
-    await stopRegistry('node1');
-  });
-
-  const up = (host: string) =>
-    laptop.attempt('customer', ['up', '--domain', host, '--master', 'node1', '--yes'], {
-      COVEY_TOKEN: token,
-    });
-
-  it('cannot use a domain outside their limits', async () => {
-    const { exitCode, all } = await up('bank.example.lab');
-    expect(all).toContain('bank.example.lab');
-    expect(exitCode).not.toBe(0);
-    expect(await record('customer')).toBeUndefined();
-  });
-
-  it('runs an ordinary project with `container_name`, `:z`, port 80 and ./data', async () => {
-    const { exitCode, all } = await up('shop.agency.lab');
-    expect({ exitCode, all }).toEqual({
-      exitCode: 0,
-      all: expect.stringContaining('https://shop.agency.lab'),
-    });
-    await fetchPage('node2', 'shop.agency.lab', '/release');
-    await postForm('shop.agency.lab', '/notes', 'tenant');
-    expect(await record('customer')).toMatchObject({ owner: TENANT });
   });
 });
