@@ -4,7 +4,7 @@
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import * as lab from '../lab/lab.ts';
-import { RELEASES, upAtRelease, upgradeNode } from '../lab/releases.ts';
+import { PREVIOUS_RELEASE, upAtRelease, upgradeNodes } from '../lab/releases.ts';
 import { probes, waitFor } from '../lab/stack.ts';
 import { NODES } from './cutover/app.ts';
 import { seconds } from './cutover/table.ts';
@@ -58,9 +58,9 @@ async function measureVersion(version: string): Promise<string[]> {
   return row;
 }
 
-const [version, commit] = Object.entries(RELEASES).at(-1) as [string, string];
+const { version, commit } = PREVIOUS_RELEASE;
 await upAtRelease(commit, NODES.length, { log: print, signal });
 const released = await measureVersion(version);
-for (const node of NODES) await upgradeNode(node, { log: print, signal });
+for (const node of NODES) await upgradeNodes([node], { log: print, signal });
 const rows = [released, await measureVersion('Working tree')];
 print(`\n${markdown(['Time to serve again', 'A follower is lost', 'The leader is lost'], rows)}`);

@@ -21,6 +21,11 @@ export const RELEASES = {
   '0.4.0': '674b2ce2',
 } as const;
 
+const [previousVersion, previousCommit] = Object.entries(RELEASES).at(-1) as [string, string];
+
+/** The newest release, whose peers must work together with those of the working tree. */
+export const PREVIOUS_RELEASE = { version: previousVersion, commit: previousCommit };
+
 /** Removes all machines with their disks. The next `up` creates an empty cluster. */
 export async function removeMachines(options: LabOptions): Promise<void> {
   for (const node of await machineNames()) await remove(node, options);
@@ -60,23 +65,25 @@ function releasedSoftware(commit: string, checkout: string): NodeSoftware {
 }
 
 /**
- * Upgrades one machine to the working tree with the script that `covey cluster upgrade` runs.
- * Returns when its services respond.
+ * Upgrades machines to the working tree, all at once, with the script that `covey cluster upgrade`
+ * runs. Returns when their services respond.
  */
-export function upgradeNode(node: string, options: LabOptions): Promise<void> {
+export function upgradeNodes(nodes: readonly string[], options: LabOptions): Promise<void> {
   return withLabLock(options, async () => {
     const { log, signal } = options;
-    const container = await mustExist(node);
     const ids = await ensureImages(log, signal);
-    const stage = join(STATE_DIR, 'stage', node);
-    await rm(stage, { recursive: true, force: true });
-    await stagePackaging(root, stage);
-    await step(log, `${node}: upgraded`, async () => {
+    const peerPackage = await buildPeerPackage(signal);
+    const upgrade = async (node: string): Promise<void> => {
+      const container = await mustExist(node);
+      const stage = join(STATE_DIR, 'stage', node);
+      await rm(stage, { recursive: true, force: true });
+      await stagePackaging(root, stage);
       await copyInto(container, stage);
-      await buildPeer(container, await buildPeerPackage(signal), ids.get(images.peerDeps) ?? '');
+      await buildPeer(container, peerPackage, ids.get(images.peerDeps) ?? '');
       await mustExec(container, ['sh', '/opt/covey/node/join.sh', '--same', '--start']);
       for (const [service, probe] of Object.entries(probes(await machineNames())))
         await waitFor(node, service, probe, signal);
-    });
+    };
+    await step(log, `${nodes.join(', ')}: upgraded`, () => Promise.all(nodes.map(upgrade)));
   });
 }
