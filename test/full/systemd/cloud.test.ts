@@ -6,23 +6,28 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { ensureImages } from '../../../lab/host/images.ts';
 import { requestSite } from '../../../lab/http-client.ts';
 import { images } from '../../../lab/settings.ts';
-import { CLOUD_NETWORK, type FirewallRule } from '../../../lab/systemd/cloud.ts';
+import { CLOUD_NETWORK, type DockerHub, type FirewallRule } from '../../../lab/systemd/cloud.ts';
 import { tempDir } from '../../integration/peer/installed.ts';
 import { type AcmeCa, startPebble } from '../../integration/proxy/acme-ca.ts';
 import {
   addresses,
+  addressOf,
   covey,
   dns,
   expectHealthy,
-  guestbook,
+  expectUnitsRunning,
   HOST,
   LONG_TEST_MS,
   machines,
+  manageDns,
   must,
   placement,
   query,
   SERVERS,
+  shell,
   underLoad,
+  untilFailoverIsReady,
+  untilOutput,
   useServers,
   WAIT,
   writeProject,
@@ -34,8 +39,8 @@ useServers(['trixie', 'trixie', 'trixie'], { isCloud: true });
 const PORTS_BETWEEN_NODES = [1080, 1443, 7700, 8300, 8301];
 /** The rules that docs/guides/network.md asks for. */
 const RULES: FirewallRule[] = [
-  ...[80, 443, 7700].map((port) => ({ protocol: 'tcp', port, from: 'anywhere' })),
-  ...PORTS_BETWEEN_NODES.map((port) => ({ protocol: 'tcp', port, from: 'servers' })),
+  ...[80, 443, 7700].map((port): FirewallRule => ({ protocol: 'tcp', port, from: 'anywhere' })),
+  ...PORTS_BETWEEN_NODES.map((port): FirewallRule => ({ protocol: 'tcp', port, from: 'servers' })),
   { protocol: 'udp', port: 8301, from: 'servers' },
 ];
 /** Caddy renews a certificate with less than 50 minutes left when it loads it, and every 10 minutes. */
@@ -57,10 +62,11 @@ const init = () => [
   ...['cluster', 'init', ...SERVERS.map((server) => `admin@${server}`)],
   ...['--identity', machines.sshKey, '--store-size', '3G'],
 ];
-const shell = (server: string, script: string) => machines.on(server, 'sh', '-ec', script);
-const setFirewalls = (rules) => Promise.all(SERVERS.map((server) => machines.setFirewall(server, rules)));
+const dockerHub = () => machines.dockerHub as DockerHub;
+const setFirewalls = (rules: FirewallRule[]) =>
+  Promise.all(SERVERS.map((server) => machines.setFirewall(server, rules)));
 const visit = (server: string, options = {}) =>
-  requestSite({ via: addresses[server], host: HOST, path: '/notes', ca: ca.root, ...options });
+  requestSite({ via: addressOf(server), host: HOST, path: '/notes', ca: ca.root, ...options });
 
 /** Returns the serial number of the certificate that a verifying client gets. */
 const servedSerial = (server: string) =>
@@ -75,7 +81,7 @@ async function expectInitRefused(): Promise<string> {
   const { exitCode, all } = await covey(init());
   expect(exitCode, all).toBe(72);
   for (const server of SERVERS) expect(await shell(server, 'ls /opt; command -v docker || true')).toBe('');
-  expect(await machines.dockerHub.pulls()).toEqual([]);
+  expect(await dockerHub().pulls()).toEqual([]);
   return all;
 }
 
@@ -84,19 +90,38 @@ it('`cluster init` lists all closed ports at once, and changes nothing', async (
   for (const port of PORTS_BETWEEN_NODES) expect.soft(output).toContain(`${port}`);
 });
 
-it("`cluster init` finds that Docker Hub's pull limit is used up, and changes nothing", async () => {
+it('`cluster init` changes no server if one user has no sudo', async () => {
   await setFirewalls(RULES);
-  await machines.dockerHub.setPullLimit(2);
+  await shell('server3', 'mv /etc/sudoers.d/admin /root');
+  const output = await expectInitRefused().finally(() => shell('server3', 'mv /root/admin /etc/sudoers.d'));
+  expect(output).toContain('has no passwordless sudo');
+});
+
+it("`cluster init` finds that Docker Hub's pull limit is used up, and changes nothing", async () => {
+  await dockerHub().setPullLimit(2);
   const output = await expectInitRefused();
   expect(output).toContain('Docker Hub');
   expect(output).not.toContain('8300');
 });
 
-it('`cluster init` sets up servers behind NAT within ten pulls each, with the containerd image store', async () => {
-  await machines.dockerHub.setPullLimit(10);
-  await must(init());
-  console.error((await machines.dockerHub.pulls()).join('\n'));
-  expect((await query('nodes')).nodes).toMatchObject(
+it('`cluster init --plan` reports that apt is locked, and changes nothing', async () => {
+  await dockerHub().setPullLimit(10);
+  await shell('server2', 'systemd-run --unit busy apt-get -o "APT::Update::Pre-Invoke::=sleep 600" update');
+  await expect
+    .poll(async () => (await covey([...init(), '--plan'])).all, WAIT)
+    .toContain('apt is locked by apt-get');
+  for (const server of SERVERS) expect(await shell(server, 'ls /opt')).toBe('');
+});
+
+it('`cluster init` waits for apt, and sets up servers behind NAT with one build and within ten pulls each', async () => {
+  const running = covey(init());
+  await untilOutput(running, 'has locked apt on admin@server2');
+  await shell('server2', 'systemctl stop busy');
+  const { exitCode, all } = await running;
+  expect(exitCode, all).toBe(0);
+  expect(all.match(/Building the peer image/g)).toHaveLength(1);
+  console.error((await dockerHub().pulls()).join('\n'));
+  expect((await query('node', 'list')).nodes).toMatchObject(
     SERVERS.map((name) => ({ name, state: 'alive', address: expect.stringMatching(/^10\.88\./) })),
   );
   for (const server of SERVERS)
@@ -105,19 +130,31 @@ it('`cluster init` sets up servers behind NAT within ten pulls each, with the co
   await must(['cluster', 'reboot', '--plan']);
 });
 
+it('systemd runs the priorities, and the watchdog with locked memory', expectUnitsRunning);
+
+it('the peer runs with jemalloc, which the loader would skip with only a warning', async () => {
+  const peer = "$(pgrep --oldest --parent $(docker inspect --format '{{.State.Pid}}' covey-peer))";
+  expect(await shell('server1', `cat /proc/${peer}/maps`)).toContain('libjemalloc.so.2');
+});
+
 it('`up` orders no certificate while the domain has no DNS record', async () => {
-  await must(['config', 'set', `acme.ca=${ca.directory}`, 'acme.caRoot', '--file', ca.serverRoot]);
-  await writeProject(guestbook({ ports: ['8000:8000'] }, { volumes: { data: {} } }));
-  const output = await must(['up', '--domain', HOST, '--master', 'server1', '--slave', 'server2', '--yes']);
+  await must(['cluster', 'config', 'set', `acme.ca=${ca.directory}`, 'acme.caRoot', '--file', ca.serverRoot]);
+  await writeProject();
+  const output = await must(['up', '--domain', HOST, '--master', 'server1', '--replica', 'server2', '--yes']);
   expect.soft(output).toContain('no DNS record');
   const check = await covey(['domain', 'check', HOST]);
   expect.soft(check).toMatchObject({ exitCode: 1, all: expect.stringContaining('no DNS record') });
   expect(await ca.orders()).toBe(0);
 });
 
+it("the app's network has the host's MTU", async () => {
+  expect(await shell('server1', 'docker exec $(docker ps -q -f name=-db-) cat /sys/class/net/eth0/mtu')).toBe(
+    await shell('server1', 'cat /sys/class/net/host0/mtu'),
+  );
+});
+
 it('HTTPS works within a minute after DNS has the public addresses', async () => {
-  const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', HOST, '--ttl', '5'];
-  await must(['dns', 'set', dns.zone, ...zone], { input: dns.credentialsText });
+  await manageDns();
   expect(await dns.query(HOST)).toEqual(Object.values(addresses).sort());
   const publishedAt = Date.now();
   await expect.poll(() => visit('server3'), { ...WAIT, timeout: 60_000 }).toMatchObject({ status: 200 });
@@ -141,30 +178,27 @@ it("`domain check` passes, and names a port that the cloud's firewall closes", a
 
 it('a CI job deploys with a token that cannot run commands or destroy the app', async () => {
   await must(['user', 'add', 'ci', '--role', 'operator']);
-  const { stdout: token } = await covey(['token', 'add', 'ci', '--deploy', 'book']);
+  const { stdout: token } = await covey(['user', 'token', 'add', 'ci', '--deploy', 'book']);
   const env = { HOME: join(tempDir, 'runner'), COVEY_TOKEN: token, COVEY_PEERS: addresses.server3 };
-  const web = { ports: ['8000:8000'], environment: { RELEASE: 'from-ci' } };
-  await writeProject(guestbook(web, { volumes: { data: {} } }));
+  await writeProject({ RELEASE: 'from-ci' });
   await must(['up', '--name', 'book', '--yes', '--wait'], { env });
   expect(await must(['exec', 'book', 'web', '--', 'printenv', 'RELEASE'])).toContain('from-ci');
-  for (const command of ['exec book web -- true', 'destroy book --yes'])
+  for (const command of ['exec book web -- true', 'app destroy book --yes'])
     expect((await covey(command.split(' '), { env })).all).toContain('can only deploy book');
 });
 
 it('a move fails no request, and pulls no image', async () => {
-  const pulls = await machines.dockerHub.pulls();
+  const pulls = await dockerHub().pulls();
   await underLoad(() => must(['move', 'book', '--to', 'server3', '--yes']), { siteRoot: ca.root });
   expect((await placement()).master).toBe('server3');
-  expect(await machines.dockerHub.pulls()).toEqual(pulls);
+  expect(await dockerHub().pulls()).toEqual(pulls);
 });
 
 it('the slave takes over without Docker Hub, and renews the certificate', async () => {
-  await expect
-    .poll(async () => (await query('status')).risks, WAIT)
-    .toMatchObject([{ failover: 'automatic' }]);
+  await untilFailoverIsReady();
   const { master, slave } = await placement();
   const notes = JSON.parse((await visit(master)).body);
-  await machines.dockerHub.setPullLimit(0);
+  await dockerHub().setPullLimit(0);
   const serial = await servedSerial(master);
   const since = new Date().toISOString();
   await machines.cutPower(master);

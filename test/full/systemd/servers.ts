@@ -16,6 +16,11 @@ import { startClient } from '../node-loss/client.ts';
 
 export const SERVERS = ['server1', 'server2', 'server3'];
 export const HOST = 'book.covey.test';
+/** The command that creates the cluster outside the cloud. */
+export const INIT = [
+  ...['cluster', 'init', 'admin@server1', 'root@server2', 'admin@server3'],
+  ...['--certificates', 'internal', '--store-size', '3G', '--acme-email', 'ops@covey.test'],
+];
 export const WAIT = { timeout: 180_000, interval: 1_000 };
 export const LONG_TEST_MS = 1_800_000;
 
@@ -25,6 +30,9 @@ export const addresses: Record<string, string> = {};
 let installed: string;
 let dockerConfig: string;
 
+export const addressOf = (server: string) => addresses[server] as string;
+
+/** Boots the servers, each with its release of Debian, for the calling test file. */
 export function useServers(releases: ServerRelease[], { isCloud = false } = {}): void {
   useInstallDirectory();
   beforeAll(async () => {
@@ -33,7 +41,7 @@ export function useServers(releases: ServerRelease[], { isCloud = false } = {}):
     for (const name of ['machines', 'book']) await mkdir(join(tempDir, name));
     machines = await createSystemdMachines(join(tempDir, 'machines'), console.error, { isCloud });
     for (const [index, name] of SERVERS.entries())
-      addresses[name] = await machines.add(name, releases[index]);
+      addresses[name] = await machines.add(name, releases[index] as ServerRelease);
     const hostAddress = await inspect('network', machines.network, '{{(index .IPAM.Config 0).Gateway}}');
     dns = await startDnsServer({ hostAddress, loopbackPort: isCloud ? 53 : await freePort() });
     for (const service of ['web', 'db']) {
@@ -49,7 +57,7 @@ export function useServers(releases: ServerRelease[], { isCloud = false } = {}):
 }
 
 /** Returns the compose file of a guest book on PostgreSQL. JSON is valid YAML. */
-export const guestbook = (web: object, top: object): string =>
+const guestbook = (environment: Record<string, string>): string =>
   JSON.stringify({
     services: {
       web: {
@@ -61,8 +69,8 @@ export const guestbook = (web: object, top: object): string =>
           interval: '2s',
           retries: 60,
         },
-        ...web,
-        environment: { DATABASE: 'postgresql://book:book@db/book', ...web.environment },
+        ports: ['8000:8000'],
+        environment: { DATABASE: 'postgresql://book:book@db/book', ...environment },
       },
       db: {
         image: 'covey-test/guestbook-db:1',
@@ -76,12 +84,18 @@ export const guestbook = (web: object, top: object): string =>
         },
       },
     },
-    ...top,
+    volumes: { data: {} },
   });
 
-export const writeProject = (compose: string) => writeFile(join(tempDir, 'book/compose.yaml'), compose);
+/** Writes the project of the app `book`. `environment` has more variables for its service `web`. */
+export const writeProject = (environment: Record<string, string> = {}) =>
+  writeFile(join(tempDir, 'book/compose.yaml'), guestbook(environment));
 
-/** Runs the installed CLI in the project's directory, and logs the output of `covey cluster`. */
+export const shell = (server: string, script: string) => machines.on(server, 'sh', '-ec', script);
+
+const LONG_COMMANDS = /^(cluster (init|upgrade|reboot|secure|uninstall)|node add) /;
+
+/** Runs the installed CLI in the project's directory, and logs the output of the long commands. */
 export function covey(args: string[], { program = installed, input = '', env = {} } = {}) {
   const subprocess = execa(join(program, 'bin/covey'), args, {
     env: {
@@ -96,7 +110,8 @@ export function covey(args: string[], { program = installed, input = '', env = {
     cwd: join(tempDir, 'book'),
     all: true,
   });
-  if (args[0] === 'cluster') subprocess.all.on('data', (chunk) => process.stderr.write(chunk));
+  if (LONG_COMMANDS.test(`${args.join(' ')} `))
+    subprocess.all.on('data', (chunk) => process.stderr.write(chunk));
   return subprocess;
 }
 
@@ -106,32 +121,69 @@ export async function must(args: string[], options = {}): Promise<string> {
   return all;
 }
 
-export const query = async (...args: string[]) => JSON.parse((await covey([...args, '--json'])).stdout);
+export const query = async (...args: string[]) =>
+  JSON.parse(String((await covey([...args, '--json'])).stdout));
 
 export const placement = async () => {
-  const [{ master, slave }] = (await query('apps')).apps;
+  const [{ master, slave }] = (await query('app', 'list')).apps;
   return { master, slave };
 };
 
 export const expectHealthy = () =>
   expect.poll(async () => (await query('status')).problems, WAIT).toEqual([]);
 
-/** Resolves when a running command prints the text. Rejects if the command exits first. */
-export function untilOutput(subprocess: ReturnType<typeof covey>, text: string): Promise<void> {
+export const untilFailoverIsReady = () =>
+  expect.poll(async () => (await query('status')).risks, WAIT).toMatchObject([{ failover: 'automatic' }]);
+
+/** Checks that systemd runs the priorities, and the watchdog with locked memory. */
+export async function expectUnitsRunning(): Promise<void> {
+  const watchdogStatus = 'cat /proc/$(systemctl show covey-watchdog --value --property MainPID)/status';
+  for (const server of SERVERS) {
+    expect(await shell(server, 'systemctl is-active covey-priorities')).toBe('active');
+    expect(await shell(server, watchdogStatus)).toMatch(/^VmLck:\s+[1-9]/m);
+  }
+}
+
+export const bootIds = () =>
+  Promise.all(SERVERS.map((server) => shell(server, 'cat /proc/sys/kernel/random/boot_id')));
+
+/** Lets covey manage the DNS records of the app's domain. */
+export async function manageDns(options: { program?: string } = {}): Promise<void> {
+  const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', HOST, '--ttl', '5'];
+  await must(['cluster', 'dns', 'set', dns.zone, ...zone], { ...options, input: dns.credentialsText });
+}
+
+/** Replaces the DNS records of the app's domain, as an operator does if covey does not manage them. */
+export const pointDnsAt = (servers: readonly string[]) =>
+  dns.update(
+    `update delete ${HOST}. A`,
+    ...servers.map((server) => `update add ${HOST}. 5 A ${addresses[server]}`),
+  );
+
+/** Resolves when a running command prints one of the texts. Rejects if the command exits first. */
+export function untilOutput(subprocess: ReturnType<typeof covey>, ...texts: string[]): Promise<void> {
   let output = '';
   return new Promise((resolve, reject) => {
     subprocess.all.on('data', (chunk) => {
       output += chunk;
-      if (output.includes(text)) resolve();
+      if (texts.some((text) => output.includes(text))) resolve();
     });
     subprocess.then(
-      () => reject(new Error(`The command exited before it printed "${text}":\n${output}`)),
+      () => reject(new Error(`The command exited before it printed "${texts[0]}":\n${output}`)),
       reject,
     );
   });
 }
 
-export const siteCa = async () => (await covey(['ca', 'root'])).stdout;
+/** Kills a command when it prints one of the texts, as if the laptop were closed. */
+export async function killAtOutput(args: string[], ...texts: string[]): Promise<void> {
+  const subprocess = covey(args);
+  await untilOutput(subprocess, ...texts);
+  subprocess.kill('SIGKILL');
+  await subprocess;
+}
+
+export const siteCa = async () => (await covey(['cluster', 'ca', 'root'])).stdout;
 
 /**
  * Runs `work` while a client writes rows. Asserts that no request fails and that no row is lost.
@@ -139,20 +191,20 @@ export const siteCa = async () => (await covey(['ca', 'root'])).stdout;
  */
 export async function underLoad(
   work: () => Promise<unknown>,
-  { siteRoot = undefined, host = HOST, ...options } = {},
+  { siteRoot }: { siteRoot?: string } = {},
 ): Promise<void> {
   const ca = siteRoot ?? (await siteCa());
-  const settings = { timeoutMs: 90_000, prefix: `${Date.now()}-`, ...options };
-  const client = startClient({ host, ca, dnsServer: dns.server }, 400, settings);
+  const settings = { timeoutMs: 90_000, prefix: `${Date.now()}-` };
+  const client = startClient({ host: HOST, ca, dnsServer: dns.server }, 400, settings);
   await work().finally(client.stop);
   console.error(`${client.acknowledged().length} rows were acknowledged.`);
   const { body } = await requestSite({
-    via: addresses[(await placement()).master],
-    host,
+    via: addressOf((await placement()).master),
+    host: HOST,
     path: '/notes',
     ca,
   });
-  const stored = new Set(JSON.parse(body).map(({ text }) => text));
+  const stored = new Set(JSON.parse(body).map(({ text }: { text: string }) => text));
   expect(client.acknowledged().filter(({ row }) => !stored.has(row))).toEqual([]);
   expect(client.failed()).toEqual([]);
   expect(client.acknowledged().length).toBeGreaterThan(10);
