@@ -84,8 +84,8 @@ export async function expectWorks(prefix: string, node: string): Promise<void> {
     [['--help'], 'Usage: covey'],
     [['completion', 'bash'], 'complete'],
     [['check', app], 'containers:\n  web'],
-    [['ca', 'init', '--dir', join(app, 'ca')], join(app, 'ca')],
-    [['apps', ...peerArgs(peer)], 'shop_master.ddb14'],
+    [['cluster', 'ca', 'init', '--dir', join(app, 'ca')], join(app, 'ca')],
+    [['app', 'list', ...peerArgs(peer)], 'shop_master.ddb14'],
   ];
   for (const [args, expected] of runs) {
     const { exitCode, stdout, stderr } = await runInstalled(prefix, node, args);

@@ -1,9 +1,20 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { beforeAll, expect, test, vi } from 'vitest';
+import { run } from '../../../lab/run.ts';
+import { root } from '../../../lab/settings.ts';
 import { useCertificates } from '../cli/run-cli.ts';
-import { expectWorks, install, installNode, pack, tempDir, useInstallDirectory } from './installed.ts';
+import {
+  expectWorks,
+  install,
+  installNode,
+  pack,
+  runInstalled,
+  tempDir,
+  useInstallDirectory,
+} from './installed.ts';
 
 useCertificates();
 useInstallDirectory();
@@ -23,8 +34,27 @@ test('the package installs no dependencies and contains no TypeScript sources', 
   expect(files).toContain('dist/licences.txt');
 });
 
-test('the installed CLI works with the oldest supported Node.js', async () => {
-  await expectWorks(prefix, await installNode(20));
+test.each([20, 22, 26])('the installed CLI works with Node.js %i', async (major) => {
+  await expectWorks(prefix, await installNode(major));
+});
+
+test.each([16, 18])('the CLI exits with a one-line error on Node.js %i, which is too old', async (major) => {
+  const { exitCode, stdout, stderr } = await runInstalled(prefix, await installNode(major), ['app', 'list']);
+  expect({ exitCode, stdout, stderr }).toEqual({
+    exitCode: 1,
+    stdout: '',
+    stderr: expect.stringMatching(
+      /^covey needs Node 20\.12 or later, and this is [\d.]+: install a newer one$/,
+    ),
+  });
+});
+
+test('the CLI works if npm installs it from git', { timeout: 600_000 }, async () => {
+  const clone = join(tempDir, 'clone');
+  await run(['git', 'clone', '--quiet', root, clone]);
+  // npm 11 advises this flag after every install.
+  const fromGit = await install(`git+${pathToFileURL(clone)}`, 'from-git', '--allow-scripts=covey');
+  await expectWorks(fromGit, process.execPath);
 });
 
 test('the package contains a peer that loads and fails only because its settings are missing', async () => {

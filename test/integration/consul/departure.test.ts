@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createKv } from '../../src/consul/kv.ts';
-import { createConsulMembers, type Member } from '../../src/consul/members.ts';
-import { startConsul, type TestConsul, until } from '../support/consul.ts';
+import { createKv } from '../../../src/consul/kv.ts';
+import { createConsulMembers, type Member } from '../../../src/consul/members.ts';
+import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 let servers: TestConsul[] = [];
 beforeAll(async () => {
