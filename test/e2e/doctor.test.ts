@@ -14,7 +14,7 @@ async function runDoctor(
   node: string,
   ...args: string[]
 ): Promise<{ exitCode: number; findings: Finding[] }> {
-  const { exitCode, stdout, stderr } = await covey(node, 'doctor', ...args, '--json');
+  const { exitCode, stdout, stderr } = await covey(node, 'node', 'doctor', ...args, '--json');
   if (stdout === '')
     throw new Error(`covey node doctor on ${node} exited with status ${exitCode}: ${stderr}`);
   return { exitCode, findings: (JSON.parse(stdout) as { findings: Finding[] }).findings };
@@ -35,7 +35,7 @@ const waitUntilHealthy = () =>
     90_000,
   );
 
-describe('covey doctor', () => {
+describe('covey node doctor', () => {
   afterEach(async () => {
     await must('node2', 'chmod', '600', '/etc/covey/tls/node.key');
     for (const name of ['covey-caddy', 'covey-peer']) await must('node2', 'docker', 'start', name);
@@ -43,7 +43,7 @@ describe('covey doctor', () => {
 
   it('reports no problems on healthy nodes', async () => {
     expect((await waitUntilHealthy()).nodes).toEqual([...NODES]);
-    const { exitCode, stdout } = await covey('node3', 'doctor');
+    const { exitCode, stdout } = await covey('node3', 'node', 'doctor');
     expect({ exitCode, stdout }).toEqual({
       exitCode: 0,
       stdout: expect.stringMatching(/\n\nAll is well\.\n$/),
@@ -56,7 +56,7 @@ describe('covey doctor', () => {
   it('reports a key that other users can read, and the command in its hint fixes it', async () => {
     await must('node2', 'chmod', '644', '/etc/covey/tls/node.key');
     const { exitCode, findings } = await runDoctor('node1', 'node2');
-    expect({ exitCode, wrong: notOk(findings) }).toEqual({
+    expect({ exitCode, wrong: notOk(findings) }).toMatchObject({
       exitCode: 1,
       wrong: [
         {

@@ -24,7 +24,7 @@ beforeEach(async () => {
   app = await publish('seeds', { compose: composeFile(HOST).replace(DRIVER, 'local') });
   volume = `${app.project}_data`;
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await postNote('node1', HOST, 'barley');
 });
 afterEach(async () => {
@@ -46,7 +46,7 @@ it('reports a local volume that is recorded as replicated, and a deploy copies i
     ({ stdout }) => stdout.includes(problem),
   );
   await eventually(
-    () => covey('node3', 'volumes'),
+    () => covey('node3', 'volume', 'list'),
     ({ stdout }) => stdout.includes(`${volume} is not replicated`),
   );
   await publish('seeds', { compose: composeFile(HOST) });
@@ -65,13 +65,13 @@ it('reports a local volume that is recorded as replicated, and a deploy copies i
 it('runs the previous release on its data if the deploy fails after the copy', async () => {
   const broken = '    entrypoint: [sh, -c, "echo damaged > /data/notes; exit 1"]';
   await publish('seeds', { compose: composeFile(HOST, broken) });
-  const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master');
+  const { exitCode, stderr } = await covey('node3', 'app', 'deploy', app.http, 'master');
   expect(exitCode).not.toBe(0);
   expect(stderr).toContain('node1 now has volume data on BTRFS');
   await eventually(notes, (text) => text === 'text=barley\n');
 
   await publish('seeds', { compose: composeFile(HOST) });
   await deploy('node3', app.http);
-  await must('node3', 'covey', 'snapshot', app.name);
+  await must('node3', 'covey', 'snapshot', 'create', app.name);
   expect([await driver(), await notes()]).toEqual([DRIVER, 'text=barley\n']);
 });

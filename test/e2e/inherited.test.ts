@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { formatSnapshotStamp } from '../../src/volumes/snapshot-name.ts';
 import { buttervolume, deployLegacyApp, v1Site } from './inherited.ts';
+import { waitForPeer } from './peer-settings.ts';
 import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
@@ -77,6 +78,8 @@ beforeAll(async () => {
   container = await containerIdAndStart();
 });
 afterAll(async () => {
+  await lab.start('node1');
+  await waitForPeer('node1');
   await destroy(app.http);
   await dropSnapshots(app);
 });
@@ -84,17 +87,14 @@ afterAll(async () => {
 describe('an app deployed by covey’s predecessor', () => {
   it('keeps running unchanged when the peer starts, and is served through every node', async () => {
     await must('node1', 'docker', 'restart', 'covey-peer');
-    await eventually(
-      () => covey('node1', 'health'),
-      ({ exitCode }) => exitCode === 0,
-    );
+    await waitForPeer('node1');
     await expectServed('text=first\ntext=second\ntext=third\n');
     expect(await containerIdAndStart()).toBe(container);
     expect(await record(app.name)).toEqual(original);
   });
 
   it('has its Buttervolume snapshots listed under their existing names', async () => {
-    const { stdout } = await covey('node3', 'snapshots', app.name, '--json');
+    const { stdout } = await covey('node3', 'snapshot', 'list', app.name, '--json');
     const { snapshots } = JSON.parse(stdout) as {
       snapshots: { node: string; name: string; kind: string; mark: string }[];
     };
@@ -122,7 +122,7 @@ describe('an app deployed by covey’s predecessor', () => {
 
   it('has only its expired snapshots selected for a purge, not the last marker or recent ones', async () => {
     const remove = async () => {
-      const { stdout } = await covey('node3', 'volumes', app.name, '--retention', '--json');
+      const { stdout } = await covey('node3', 'volume', 'list', app.name, '--retention', '--json');
       const { retention } = JSON.parse(stdout) as { retention: Record<string, unknown>[] };
       return retention.map(({ node, held, remove }) => ({ node, held, remove }));
     };
@@ -139,6 +139,7 @@ describe('an app deployed by covey’s predecessor', () => {
   });
 
   it('is served again after its machine reboots, with an unchanged record', async () => {
+    await must('node1', 'sync');
     await lab.kill('node1');
     await lab.start('node1');
     await expectServed('text=first\ntext=second\ntext=third\n');
@@ -171,8 +172,8 @@ describe('an app deployed by covey’s predecessor', () => {
 
   it('keeps running if its first deploy by covey fails', async () => {
     await publish('inherited', { compose, files: { 'server.pl': 'die "no luck\\n";' } });
-    const args = ['--master', 'node1', '--slave', 'node2', '--wait'];
-    const { stderr } = await covey('node3', 'deploy', app.http, 'master', ...args);
+    const args = ['--master', 'node1', '--replica', 'node2', '--wait'];
+    const { stderr } = await covey('node3', 'app', 'deploy', app.http, 'master', ...args);
     expect(stderr).toMatch(/no luck.*The operation was undone\./s);
     await expectServed('text=first\ntext=second\ntext=third\n');
     expect(await record(app.name)).toEqual(original);
@@ -180,7 +181,15 @@ describe('an app deployed by covey’s predecessor', () => {
   });
 
   it('is restored from a Buttervolume snapshot by name', async () => {
-    const restored = await covey('node3', 'restore', app.name, '--snapshot', `${volume}@${LAST}`, '--yes');
+    const restored = await covey(
+      'node3',
+      'snapshot',
+      'restore',
+      app.name,
+      '--snapshot',
+      `${volume}@${LAST}`,
+      '--yes',
+    );
     expect([restored.exitCode, restored.stderr]).toEqual([0, '']);
     await expectServed('text=first\ntext=second\n');
     expect(await record(app.name)).toEqual(original);
@@ -188,7 +197,7 @@ describe('an app deployed by covey’s predecessor', () => {
 
   it('is moved to its slave with its data by a covey deploy', async () => {
     await postNote('node2', HOST, 'fourth');
-    await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--wait');
+    await deploy('node3', app.http, '--master', 'node2', '--replica', 'node1', '--wait');
     await expectAt(app, HOST, { master: 'node2', slave: 'node1', notes: ['first', 'second', 'fourth'] });
   });
 });
