@@ -35,7 +35,7 @@ let traffic: ReturnType<typeof startTraffic>;
 
 /** Returns the fourth node's state as another node reports it, or 'none' if it is not listed. */
 const stateOf = async (node: string): Promise<string> => {
-  const result = JSON.parse(await must(node, 'covey', 'nodes', '--json')) as {
+  const result = JSON.parse(await must(node, 'covey', 'node', 'list', '--json')) as {
     nodes: { name: string; state: string; silent: boolean }[];
   };
   const found = result.nodes.find(({ name }) => name === NEW_NODE);
@@ -102,22 +102,25 @@ beforeAll(async () => {
   uninvolvedApp = await publish('membership-stays', { compose: composeFile(UNINVOLVED_HOST) });
   await destroy(app.http);
   await destroy(uninvolvedApp.http);
-  await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node1', app.http, '--master', 'node1', '--replica', 'node2');
   await deploy('node1', uninvolvedApp.http, '--master', 'node2');
   await postNote('node2', HOST, 'one');
   traffic = startTraffic(UNINVOLVED_HOST, '/release');
 });
 afterAll(async () => {
   await traffic?.end();
-  await destroy(app.http);
-  await destroy(uninvolvedApp.http);
   // Remove the fourth machine even after a failure, because other test files expect three.
-  if ((await lab.machineNames()).includes(NEW_NODE)) await lab.remove(NEW_NODE, options);
+  try {
+    await destroy(app.http);
+    await destroy(uninvolvedApp.http);
+  } finally {
+    if ((await lab.machineNames()).includes(NEW_NODE)) await lab.remove(NEW_NODE, options);
+  }
   await eventually(
     () => stateOf('node1'),
     (result) => !result.startsWith('alive'),
   );
-  while ((await stateOf('node1')) !== 'none') await must('node1', 'covey', 'remove', NEW_NODE);
+  while ((await stateOf('node1')) !== 'none') await must('node1', 'covey', 'node', 'remove', NEW_NODE);
 });
 
 describe('a fourth machine', () => {
@@ -125,18 +128,18 @@ describe('a fourth machine', () => {
     await lab.up(4, options);
     await waitForState('alive answers');
     expect(await countVoters()).toBe(4);
-    await must('node3', 'covey', 'move', app.name, '--to', NEW_NODE, '--slave', 'node1');
+    await must('node3', 'covey', 'move', app.name, '--to', NEW_NODE, '--replica', 'node1');
     expect(await record(app.name)).toMatchObject({ master: NEW_NODE, slave: 'node1' });
     await expectNotesVia(...NODES, NEW_NODE);
   });
 
   it('cannot leave or be removed while it is an app’s master', async () => {
-    const leaving = await covey('node2', 'leave', NEW_NODE);
+    const leaving = await covey('node2', 'node', 'leave', NEW_NODE);
     expect([leaving.exitCode, leaving.stderr]).toEqual([
       72,
       expect.stringContaining(`${NEW_NODE} is still the master of ${shortName(app)}.`),
     ]);
-    const removing = await covey('node2', 'remove', NEW_NODE);
+    const removing = await covey('node2', 'node', 'remove', NEW_NODE);
     expect([removing.exitCode, removing.stderr]).toEqual([
       72,
       expect.stringContaining(`Cannot remove ${NEW_NODE}, because it is alive.`),
@@ -144,32 +147,25 @@ describe('a fourth machine', () => {
     await waitForState('alive answers');
   });
 
-  it('leaves after it is drained, and operations no longer wait for it', async () => {
-    await must('node3', 'covey', 'drain', NEW_NODE, '--replicas', '--yes');
-    const { master } = (await record(app.name)) ?? {};
-    expect(master).toBe('node1');
-    expect(await must('node2', 'covey', 'leave', NEW_NODE)).toContain(`${NEW_NODE} has left the cluster.`);
+  it('leaves after it is drained, with a command that runs on the machine itself', async () => {
+    await must('node3', 'covey', 'node', 'drain', NEW_NODE, '--replicas', '--yes');
+    expect(await record(app.name)).toMatchObject({ master: 'node1' });
+    await must(NEW_NODE, 'covey', 'node', 'leave', NEW_NODE);
+    await waitUntilConsulRemoved();
     await waitForState('left');
     expect(await countVoters()).toBe(3);
-    await waitUntilConsulRemoved();
-    const deployed = await covey(
-      'node3',
-      'deploy',
-      app.http,
-      'master',
-      '--master',
-      'node1',
-      '--slave',
-      'node2',
-      '--json',
-    );
-    const outcome = JSON.parse(deployed.stdout.trim().split('\n').at(-1) ?? '') as { outcome: object };
-    expect(outcome).toMatchObject({ outcome: { silentNodes: [] } });
+  });
+
+  it('delays no operation after it has left', async () => {
+    const { stdout } = await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2', '--json');
+    expect(JSON.parse(stdout.trim().split('\n').at(-1) ?? '')).toMatchObject({
+      outcome: { silentNodes: [] },
+    });
     expect((await covey('node1', 'status')).stdout).not.toContain(NEW_NODE);
     await expectNotesVia(...NODES);
   });
 
-  it('rejoins with a join bundle, and leaves with a command run on the machine itself', async () => {
+  it('rejoins with a join bundle', async () => {
     await must(NEW_NODE, 'docker', 'compose', '--project-directory', '/opt/covey', 'down');
     await must(NEW_NODE, 'sh', '-c', 'rm -r /etc/covey/tls /etc/covey/node.env /etc/covey/consul');
     await runOn(NEW_NODE, ['sh', '-c', 'umask 77; cat > /root/node4.join'], {
@@ -178,27 +174,14 @@ describe('a fourth machine', () => {
     await must(NEW_NODE, '/opt/covey/node/install.sh', '--bundle', '/root/node4.join', '--start');
     await waitForState('alive answers');
     expect(await countVoters()).toBe(4);
-    await must(NEW_NODE, 'covey', 'leave', NEW_NODE);
-    await waitUntilConsulRemoved();
-    await waitForState('left');
-    expect(await countVoters()).toBe(3);
+    await must('node3', 'covey', 'node', 'uncordon', NEW_NODE);
   });
 
-  it('is no longer listed after `covey remove`', async () => {
-    await lab.remove(NEW_NODE, options);
-    await must('node3', 'covey', 'remove', NEW_NODE);
-    await waitForState('none');
-  });
-});
-
-describe('a fourth machine that is permanently lost', () => {
-  it('cannot be removed while it is an app’s slave', async () => {
-    await lab.up(4, options);
-    await waitForState('alive answers');
-    await deploy('node3', app.http, '--master', 'node1', '--slave', NEW_NODE);
+  it('cannot be removed after its loss while it is an app’s slave', async () => {
+    await deploy('node3', app.http, '--master', 'node1', '--replica', NEW_NODE);
     await lab.remove(NEW_NODE, options);
     await waitForState('failed');
-    const { exitCode, stderr } = await covey('node2', 'remove', NEW_NODE);
+    const { exitCode, stderr } = await covey('node2', 'node', 'remove', NEW_NODE);
     expect([exitCode, stderr]).toEqual([
       72,
       expect.stringContaining(`${NEW_NODE} is still the slave of ${shortName(app)}.`),
@@ -207,7 +190,7 @@ describe('a fourth machine that is permanently lost', () => {
 
   it('is removed once it has no role, and the cluster is healthy again', async () => {
     await deploy('node3', app.http, '--master', 'node1');
-    expect(await must('node2', 'covey', 'remove', NEW_NODE)).toContain(
+    expect(await must('node2', 'covey', 'node', 'remove', NEW_NODE)).toContain(
       `Removed ${NEW_NODE} from the cluster.`,
     );
     await waitForState('left');
@@ -217,6 +200,11 @@ describe('a fourth machine that is permanently lost', () => {
       (result) => result.includes('All is well.'),
     );
     await expectNotesVia(...NODES);
+  });
+
+  it('is no longer listed after a second `covey node remove`', async () => {
+    await must('node3', 'covey', 'node', 'remove', NEW_NODE);
+    await waitForState('none');
   });
 });
 

@@ -51,11 +51,13 @@ async function during(node: string, args: string[], check: () => Promise<unknown
 }
 
 let app: PublishedApp;
-const volume = () => `/var/lib/buttervolume/volumes/${app.project}_data`;
+/** An app with a slow build and frequent replication. */
+let built: PublishedApp;
 
 /** Writes data that takes six seconds to transfer or back up. */
 const WRITE_DATA = 'head -c 12M /dev/urandom > "$0/random"';
-const writeData = (node: string) => must(node, 'sh', '-c', WRITE_DATA, volume());
+const writeData = (node: string, { project }: PublishedApp) =>
+  must(node, 'sh', '-c', WRITE_DATA, `/var/lib/buttervolume/volumes/${project}_data`);
 
 beforeAll(async () => {
   await changePeerSettings(() => ({ transfer: { rate: '2m' } }));
@@ -63,13 +65,26 @@ beforeAll(async () => {
   const script = `trap '${WRITE_DATA.replace('$0', '/data')}; exit' TERM; perl /srv/server.pl & wait`;
   const compose = composeFile('priorities.lab', `    command: ${JSON.stringify(['sh', '-c', script])}\n`);
   app = await publish('priorities', { compose });
+  const Dockerfile = `FROM debian:trixie-slim
+COPY server.pl release /srv/
+RUN sleep 6.1 && echo ${Date.now()}
+CMD ["perl", "/srv/server.pl"]`;
+  built = await publish('priorities-build', {
+    compose: composeFile('priorities-build.lab').replace(
+      /driver: .*/,
+      '$&\n    labels: { covey.replicate: "2s" }',
+    ),
+    files: { Dockerfile },
+  });
   await destroy(app.http);
-  await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node1', app.http, '--master', 'node1', '--replica', 'node2');
 });
 
 afterAll(async () => {
-  await destroy(app.http);
-  await dropSnapshots(app);
+  for (const each of [app, built]) {
+    await destroy(each.http);
+    await dropSnapshots(each);
+  }
   await runOn('node1', ['consul', 'kv', 'delete', '-recurse', 'covey/backup']);
   for (const node of NODES) await runOn(node, ['rm', '-rf', BACKUPS]);
   await restorePeerSettings();
@@ -93,35 +108,18 @@ it('a service gets its priority again after a restart', async () => {
   await expectPriority('node3', 'caddy run', { weight: 1_000 });
 });
 
-it("the build of a deploy yields to the apps, and Compose does not inherit the peer's priority", async () => {
-  const Dockerfile = `FROM debian:trixie-slim
-COPY server.pl release /srv/
-RUN sleep 6.1 && echo ${Date.now()}
-CMD ["perl", "/srv/server.pl"]`;
-  const built = await publish('priorities-build', { files: { Dockerfile } });
-  try {
-    await during('node3', ['deploy', built.http, 'master', '--master', 'node3'], async () => {
-      await expectPriority('node3', 'sleep 6.1', BACKGROUND);
-      await expectPriority('node3', '\\S*docker.compose .* build', NORMAL);
-    });
-  } finally {
-    await destroy(built.http);
-  }
-});
-
-it('a step of the legacy builder yields to the apps', async () => {
-  const script = `printf 'FROM debian:trixie-slim\\nRUN sleep 4.1\\n' | DOCKER_BUILDKIT=0 docker build --quiet --no-cache - | xargs docker image rm`;
-  await Promise.all([must('node3', 'sh', '-c', script), expectPriority('node3', 'sleep 4.1', BACKGROUND)]);
-});
-
 it('a backup and its isolated copy yield to the apps', async () => {
   await must('node2', 'mkdir', '-p', BACKUPS);
   const input = 'RESTIC_PASSWORD=correct horse battery staple\n';
-  const store = await runOn('node2', ['covey', 'backup-store', BACKUPS, '--limit-upload', '2048'], { input });
+  const store = await runOn('node2', ['covey', 'backup', 'store', BACKUPS, '--limit-upload', '2048'], {
+    input,
+  });
   expect(store).toMatchObject({ exitCode: 0 });
-  await writeData('node1');
-  await during('node2', ['backup', app.name], () => expectPriority('node2', 'restic backup', BACKGROUND));
-  await during('node2', ['verify', app.name], async () => {
+  await writeData('node1', app);
+  await during('node2', ['backup', 'create', app.name], () =>
+    expectPriority('node2', 'restic backup', BACKGROUND),
+  );
+  await during('node2', ['backup', 'verify', app.name], async () => {
     const { oomScore, weight } = await eventually(
       () => priorityOf('node2', 'perl /srv/server.pl'),
       () => true,
@@ -132,27 +130,29 @@ it('a backup and its isolated copy yield to the apps', async () => {
 });
 
 it('the first transfer of a move yields to the apps, and the last one does not', async () => {
-  await writeData('node1');
-  await during('node1', ['move', app.name, '--to', 'node2', '--slave', 'node1'], async () => {
+  await writeData('node1', app);
+  await during('node1', ['move', app.name, '--to', 'node2', '--replica', 'node1'], async () => {
     await expectPriority('node1', 'btrfs send', BACKGROUND);
     await expectPriority('node1', 'btrfs send', NORMAL);
     await expectPriority('node2', 'btrfs receive', NORMAL);
   });
 });
 
+it("the build of a deploy yields to the apps, and Compose does not inherit the peer's priority", async () => {
+  const command = ['app', 'deploy', built.http, 'master', '--master', 'node3', '--replica', 'node2'];
+  await during('node3', command, async () => {
+    await expectPriority('node3', 'sleep 6.1', BACKGROUND);
+    await expectPriority('node3', '\\S*docker.compose .* build', NORMAL);
+  });
+});
+
+it('a step of the legacy builder yields to the apps', async () => {
+  const script = `printf 'FROM debian:trixie-slim\\nRUN sleep 4.1\\n' | DOCKER_BUILDKIT=0 docker build --quiet --no-cache - | xargs docker image rm`;
+  await Promise.all([must('node3', 'sh', '-c', script), expectPriority('node3', 'sleep 4.1', BACKGROUND)]);
+});
+
 it('a scheduled replication yields to the apps on both nodes', async () => {
-  const compose = composeFile('priorities-replica.lab').replace(
-    /driver: .*/,
-    '$&\n    labels: { covey.replicate: "2s" }',
-  );
-  const replicated = await publish('priorities-replica', { compose });
-  try {
-    await deploy('node3', replicated.http, '--master', 'node3', '--slave', 'node2');
-    await must('node3', 'sh', '-c', WRITE_DATA, `/var/lib/buttervolume/volumes/${replicated.project}_data`);
-    await expectPriority('node3', 'btrfs send', BACKGROUND);
-    await expectPriority('node2', 'btrfs receive', BACKGROUND);
-  } finally {
-    await destroy(replicated.http);
-    await dropSnapshots(replicated);
-  }
+  await writeData('node3', built);
+  await expectPriority('node3', 'btrfs send', BACKGROUND);
+  await expectPriority('node2', 'btrfs receive', BACKGROUND);
 });

@@ -1,5 +1,6 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { removeMachines } from '../../lab/releases.ts';
 import { postNote } from '../e2e/placement.ts';
 import {
   covey,
@@ -51,15 +52,15 @@ afterEach(async ({ task }) => {
 
 // Other test files expect a cluster with its original keys, and no witness.
 afterAll(async () => {
-  for (const node of NODES) await lab.remove(node, options);
+  await removeMachines(options);
   await lab.up(NODES.length, options);
 });
 
 it('a client agent is promoted to a voter while its app with automatic failover keeps running', async () => {
   await must('node2', '/opt/covey/node/install.sh', '--witness', '--zone', 'b');
   await must('node2', 'docker', 'restart', 'covey-peer');
-  await waitForOutput('node3', 'covey nodes --json', /"witness":true/);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node3');
+  await waitForOutput('node3', 'covey node list --json', /"witness":true/);
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node3');
   await postNote('node3', HOST, 'one');
 
   // covey demotes no node of three. With the peer stopped, the lease does not stop the app.
@@ -87,7 +88,9 @@ it('a client agent is promoted to a voter while its app with automatic failover 
 it('the survivor of three recovers the cluster and takes over the app', async () => {
   expect((await covey('node3', 'cluster', 'recover', '--plan')).exitCode).toBe(72);
   await waitForOutput('node3', `cat /var/lib/buttervolume/snapshots/${app.project}_data@*/notes`, /text=one/);
-  await Promise.all(LOST.map(lab.kill));
+  // The last test reads the note from the disk of the lost master.
+  await must('node1', 'sync');
+  await Promise.all(LOST.map((node) => lab.kill(node)));
   await must('node3', 'docker', 'restart', 'covey-consul', 'covey-peer');
   await waitForOutput('node3', 'covey cluster recover --plan', /Lost nodes: node1, node2/);
   const output = await must('node3', 'covey', 'cluster', 'recover', '--confirm-lost', LOST.join());
@@ -100,7 +103,7 @@ it('the survivor of three recovers the cluster and takes over the app', async ()
 it('the lost nodes boot together, stop without running the app, and rejoin on request', async () => {
   await Promise.all(LOST.map((node) => lab.start(node)));
   for (const node of LOST) {
-    await waitForOutput(node, 'covey doctor', /The cluster was recovered on node3/);
+    await waitForOutput(node, 'covey node doctor', /The cluster was recovered on node3/);
     await waitForOutput(
       node,
       "docker ps --format '{{.Names}}' | sort | xargs",

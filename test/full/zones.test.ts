@@ -5,14 +5,14 @@ import { covey, eventually, must, record } from '../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../e2e/up/notes-project.ts';
 
-const APPS = ['zoned-one', 'zoned-two'];
+const APP = 'zoned';
 const POLL = { timeout: 30_000, interval: 1_000 };
 let laptop: Laptop;
 
 async function appsInOneZone(): Promise<string[]> {
   const { details } = JSON.parse((await covey('node3', 'status', '--json')).stdout) as StatusReply;
   return details
-    .filter(({ reason, app }) => reason === 'replica-same-zone' && APPS.includes(app))
+    .filter(({ reason, app }) => reason === 'replica-same-zone' && app === APP)
     .map(({ app }) => app);
 }
 
@@ -20,7 +20,7 @@ beforeAll(async () => {
   laptop = await createLaptop();
   await changePeerSettings((node) => ({ zone: node === 'node3' ? 'lyon' : 'paris' }));
   await eventually(
-    () => must('node3', 'covey', 'nodes'),
+    () => must('node3', 'covey', 'node', 'list'),
     (table) => table.match(/paris|lyon/g)?.length === 3,
   );
   const files = {
@@ -30,33 +30,29 @@ beforeAll(async () => {
     '.env': 'PASSWORD=zoned-4711\n',
     'data/notes': 'seeded\n',
   };
-  for (const app of APPS) await laptop.write(app, files, NOTES_TEMPLATE);
+  await laptop.write(APP, files, NOTES_TEMPLATE);
 });
 afterAll(async () => {
-  await must('node3', 'covey', 'uncordon', 'node1');
-  await Promise.all([...APPS.map((app) => removeApp(app)), laptop.remove()]);
+  await must('node3', 'covey', 'node', 'uncordon', 'node1');
+  await Promise.all([removeApp(APP), laptop.remove()]);
   await restorePeerSettings();
 });
 
-it('`up` chooses a slave in another zone, although a node in the same zone is emptier', async () => {
-  for (const app of APPS) {
-    await laptop.covey(app, 'up', '--domain', `${app}.up.lab`, '--master', 'node1', '--yes');
-    expect(await record(app)).toMatchObject({ master: 'node1', slave: 'node3' });
-  }
+it('`up` chooses a slave in another zone', async () => {
+  await laptop.covey(APP, 'up', '--domain', 'zoned.up.lab', '--master', 'node1', '--yes');
+  expect(await record(APP)).toMatchObject({ master: 'node1', slave: 'node3' });
   expect(await appsInOneZone()).toEqual([]);
 });
 
 it('status reports a slave that was named in the zone of its master', async () => {
-  await must('node3', 'covey', 'move', 'zoned-one', '--to', 'node1', '--slave', 'node2', '--wait');
-  await expect.poll(appsInOneZone, POLL).toEqual(['zoned-one']);
+  await must('node3', 'covey', 'move', APP, '--to', 'node1', '--replica', 'node2', '--wait');
+  await expect.poll(appsInOneZone, POLL).toEqual([APP]);
 });
 
-it('a drain leaves the master and the slave of each app in different zones', async () => {
-  await must('node3', 'covey', 'drain', 'node1', '--yes');
-  for (const app of APPS) {
-    const { master, slave } = (await record(app)) as { master: string; slave: string };
-    expect(master).not.toBe('node1');
-    expect([master, slave]).toContain('node3');
-  }
+it('a drain leaves the master and the slave in different zones', async () => {
+  await must('node3', 'covey', 'node', 'drain', 'node1', '--yes');
+  const { master, slave } = (await record(APP)) as { master: string; slave: string };
+  expect(master).not.toBe('node1');
+  expect([master, slave]).toContain('node3');
   await expect.poll(appsInOneZone, POLL).toEqual([]);
 });

@@ -1,4 +1,4 @@
-// One cluster grows from one node to six. Each test continues with the cluster of the previous one.
+// One cluster grows from one node to two and a witness. Each test continues with the cluster of the previous one.
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import type { NodesReply__Output as NodesReply } from '../../../src/generated/covey/v1/NodesReply.ts';
@@ -15,15 +15,10 @@ let laptop: Laptop;
 
 const status = async (node: string) =>
   JSON.parse((await covey(node, 'status', '--json')).stdout) as StatusReply;
-const nodes = async () => (JSON.parse(await must('node2', 'covey', 'nodes', '--json')) as NodesReply).nodes;
+const nodes = async () =>
+  (JSON.parse(await must('node2', 'covey', 'node', 'list', '--json')) as NodesReply).nodes;
 const waitForRisk = (expected: Partial<StatusReply['risks'][number]>) =>
   expect.poll(async () => (await status('node3')).risks[0], POLL).toMatchObject(expected);
-/** Consul gives a new server its vote only after the server has been healthy for 10 to 20 s. */
-const waitForVoters = (count: number) =>
-  eventually(
-    () => must('node3', 'consul', 'operator', 'raft', 'list-peers'),
-    (servers) => servers.match(/true/g)?.length === count,
-  );
 const containerStart = (node: string) =>
   must(node, 'docker', 'inspect', '-f', '{{.Id}} {{.State.StartedAt}}', `${APP}-web-1`);
 
@@ -69,29 +64,17 @@ it('a witness enables automatic failover, and is refused as a slave', async () =
   await must('node3', 'docker', 'restart', 'covey-peer');
   await eventually(nodes, (all) => all.some(({ witness }) => witness));
   await waitForRisk({ failover: 'automatic', restartOn: 'node2' });
-  await waitForVoters(3);
+  // Consul gives a new server its vote only after the server has been healthy for 10 to 20 s.
+  await eventually(
+    () => must('node3', 'consul', 'operator', 'raft', 'list-peers'),
+    (servers) => servers.match(/true/g)?.length === 3,
+  );
   await lab.kill('node1');
   await waitForRisk({ master: 'node2', slave: '' });
   expect(await fetchPage('node2', HOST, '/notes')).toBe('seeded\n');
-  const refused = await covey('node2', 'move', APP, '--to', 'node2', '--slave', 'node3', '--wait');
+  const refused = await covey('node2', 'move', APP, '--to', 'node2', '--replica', 'node3', '--wait');
   expect(refused).toMatchObject({ exitCode: 72, stderr: expect.stringContaining('witness') });
   await expect
     .poll(async () => (await status('node2')).details.map(({ reason }) => reason), POLL)
     .toContain('slave-lost');
-});
-
-it('six nodes have five voters, and an app fails over from the node that does not vote', async () => {
-  await lab.up(6, LAB_OPTIONS);
-  const hasFiveVoters = (all: NodesReply['nodes']) =>
-    all.filter(({ state }) => state === 'alive').length === 6 &&
-    all.filter(({ voter }) => voter).length === 5;
-  const all = await eventually(nodes, hasFiveVoters, POLL.timeout, POLL.interval);
-  const client = all.find(({ voter }) => !voter)?.name as string;
-  await waitForVoters(5);
-  const slave = client === 'node2' ? 'node1' : 'node2';
-  await must('node3', 'covey', 'move', APP, '--to', client, '--slave', slave, '--wait');
-  await waitForRisk({ master: client, failover: 'automatic' });
-  await lab.kill(client);
-  await waitForRisk({ master: slave, failover: 'automatic' });
-  expect(await fetchPage(slave, HOST, '/notes')).toBe('seeded\n');
 });

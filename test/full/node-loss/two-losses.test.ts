@@ -1,7 +1,11 @@
+// Node losses in large clusters, for `npm run test:faults -- --of losses`. The tests run in order.
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { eventually } from '../../e2e/support.ts';
+import * as lab from '../../../lab/lab.ts';
+import type { NodesReply__Output as NodesReply } from '../../../src/generated/covey/v1/NodesReply.ts';
+import { eventually, must } from '../../e2e/support.ts';
+import { WRITE_LOG_DIR } from '../../e2e/write-log.ts';
 import { builtNotesApps } from './apps.ts';
-import { type Cluster, FIVE_NODES, recreateLab, startCluster, TTL_SECONDS } from './cluster.ts';
+import { type Cluster, FIVE_NODES, LAB_OPTIONS, recreateLab, startCluster, TTL_SECONDS } from './cluster.ts';
 import { readLogs } from './machine-faults.ts';
 
 const MAX_OUTAGE_MS = (20 + TTL_SECONDS) * 1_000;
@@ -76,4 +80,30 @@ it('the returning nodes keep and report their newer data, and no app had two wri
       ),
     ),
   );
+});
+
+it('six nodes have five voters, and an app fails over from the node that does not vote', async () => {
+  const poll = { timeout: 120_000, interval: 2_000 };
+  await cluster.stopClients();
+  await lab.up(6, LAB_OPTIONS);
+  const { nodes } = await eventually<NodesReply>(
+    async () => JSON.parse(await must('node1', 'covey', 'node', 'list', '--json')),
+    ({ nodes }) =>
+      nodes.filter(({ state }) => state === 'alive').length === 6 &&
+      nodes.filter(({ voter }) => voter).length === 5,
+    poll.timeout,
+  );
+  await expect
+    .poll(async () => (await must('node1', 'consul', 'operator', 'raft', 'list-peers')).match(/true/g), poll)
+    .toHaveLength(5);
+  const master = nodes.find(({ voter }) => !voter)?.name as string;
+  const slave = master === 'node2' ? 'node1' : 'node2';
+  const rows = await cluster.readRows('app1');
+  const risk = async () => (await cluster.status()).risks.find(({ app }) => app === 'app1');
+  await must(master, 'mkdir', '-p', WRITE_LOG_DIR);
+  await must('node1', 'covey', 'move', 'app1', '--to', master, '--replica', slave, '--wait');
+  await expect.poll(risk, poll).toMatchObject({ master, failover: 'automatic' });
+  await cluster.switchOff(master);
+  await expect.poll(risk, poll).toMatchObject({ master: slave, failover: 'automatic' });
+  await expect.poll(() => cluster.readRows('app1'), poll).toBe(rows);
 });

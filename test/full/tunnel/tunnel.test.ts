@@ -29,7 +29,7 @@ async function clean(): Promise<void> {
     for (const rule of CLOSED_PORT_RULES)
       while ((await runOn(node, ['iptables', '-w', '-C', ...rule])).exitCode === 0)
         await must(node, 'iptables', '-w', '-D', ...rule);
-  await covey('node1', 'config', 'unset', 'edge.trusted'); // It need not be set.
+  await covey('node1', 'cluster', 'config', 'remove', 'edge.trusted'); // It need not be set.
   await removeApp('tunnel');
 }
 
@@ -49,7 +49,7 @@ afterAll(async () => {
 it('runs the connector on every node, with its token, after `covey up`', async () => {
   const variables = `EDGE=${edge.endpoint}\nTUNNEL_TOKEN=first-token\n`;
   await press.laptop.write('tunnel', { '.env': variables }, 'test/full/tunnel/connector');
-  await press.laptop.covey('tunnel', 'config', 'set', 'edge.trusted', '127.0.0.1');
+  await press.laptop.covey('tunnel', 'cluster', 'config', 'set', 'edge.trusted', '127.0.0.1');
   await press.laptop.covey('tunnel', 'up', '--name', 'tunnel', '--yes');
   await expectAllConnectedWith('first-token');
 });
