@@ -4,6 +4,7 @@ import type { Core, Feature } from '../feature.ts';
 import type { ReleasesFeature } from '../releases/index.ts';
 import { doctorHandler, nodeDoctorHandler } from './handlers.ts';
 import { createNodeCheckRunner, periodicNodeChecks } from './node-checks.ts';
+import { nodePeerLogHandler, peerLogHandler } from './peer-log.ts';
 import { DOCTOR_ACCESS_RULES } from './rules.ts';
 
 export interface DoctorFeature extends Feature {
@@ -45,8 +46,14 @@ export function doctorFeature(
     ],
     rules: DOCTOR_ACCESS_RULES,
     handlers: {
-      Cluster: { Doctor: doctorHandler({ ...cluster, examine }) },
-      Peer: { Doctor: nodeDoctorHandler({ node: cluster.node, examine }) },
+      Cluster: {
+        Doctor: doctorHandler({ ...cluster, examine }),
+        PeerLog: peerLogHandler({ ...cluster, docker }),
+      },
+      Peer: {
+        Doctor: nodeDoctorHandler({ node: cluster.node, examine }),
+        PeerLog: nodePeerLogHandler({ ...cluster, docker }),
+      },
     },
   };
 }

@@ -44,7 +44,7 @@ test.each([
   ['a call has no access rule', { rules: {} }, 'No access rule is defined for the call Doctor.'],
   [
     'a Peer call has no handler',
-    { handlers: { Cluster: { Doctor: handlers.Cluster.Doctor } } },
+    { handlers: { Cluster: { Doctor: handlers.Cluster.Doctor, PeerLog: handlers.Cluster.PeerLog } } },
     'No feature handles the call Peer.Doctor.',
   ],
 ])('the peer does not start if %s', (_, change, message) => {

@@ -58,6 +58,7 @@ const adminCalls = [
   'RemoveToken',
   'RestoreCluster',
   'RecoverCluster',
+  'PeerLog',
 ];
 const allowedCalls: Record<string, readonly string[]> = {
   monitor: ['Status', 'WhoAmI'],
