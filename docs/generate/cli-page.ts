@@ -76,6 +76,7 @@ These commands print documents that are not API messages:
 - \`app push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`app deploy\`
 - \`version\`: \`{version, commit, nodes}\`, plus \`problem\` if no peer is reachable
 - \`cp\`: any number of \`{progress}\` and \`{warning}\`, \`{snapshot, restore}\` before files are replaced, and \`{result}\`, which contains \`{app, direction, path, files, bytes, replaced, skipped, volume, snapshot}\`
+- \`debug report\`: \`{archive, files, missing}\`. \`missing\` is a list of \`{part, node, code, message, hint}\`.
 - \`debug health\`: \`{peers}\`, a list of \`{peer, status}\`
 - \`ui\`: \`{url}\`, as soon as the web UI is ready
 - \`cluster ca\`: \`{cert, key}\`, the paths of the files; \`cluster ca bundle\`: \`{bundle}\`, the path of the file; \`cluster ca root\` prints a \`RootCertificateReply\`

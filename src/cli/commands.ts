@@ -153,11 +153,13 @@ const groups: Readonly<Record<string, Entries>> = {
       },
     },
     debug: {
-      load: noun('debug', 'test peers and notifications, and print the proxy configuration', [
+      load: noun('debug', 'write a bug report, run tests, and print the proxy configuration', [
+        'report',
         'health',
         'render --diff',
       ]),
       subcommands: {
+        report: async () => (await import('./report/report.ts')).reportCommand(),
         health: async () => (await import('./nodes/health.ts')).healthCommand(),
         render: async () => (await import('./status/render.ts')).renderCommand(),
         event: async () => (await import('./nodes/event.ts')).eventCommand(),

@@ -103,6 +103,7 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
     { status: EXIT_PROBLEMS, meaning: 'conflicts exist (only without `restore` or `accept`)' },
   ],
   'app releases': [{ status: EXIT_PROBLEMS, meaning: "the app's master is unreachable" }],
+  'debug report': [{ status: EXIT_PROBLEMS, meaning: 'the archive was written, but parts are missing' }],
   'debug render': [{ status: EXIT_PROBLEMS, meaning: 'with `--diff`, the configurations differ' }],
   'backup restore': [{ status: EXIT_PROBLEMS, meaning: 'with `--all`, at least one app failed to restore' }],
   'secret list': [{ status: EXIT_PROBLEMS, meaning: 'a secret that a service uses is not set' }],

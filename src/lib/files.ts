@@ -113,13 +113,13 @@ export async function replaceFile(
  */
 export async function writeNewFile(
   path: string,
-  text: string,
+  content: string | Uint8Array,
   { mode, overwrite }: { mode: number; overwrite: boolean },
 ): Promise<void> {
   await mkdir(dirname(path), { recursive: true });
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
-    await writeFile(temporary, text, { flag: 'wx', mode, flush: true });
+    await writeFile(temporary, content, { flag: 'wx', mode, flush: true });
     // A link fails if the name exists, whereas a rename would silently replace the file.
     if (overwrite) await rename(temporary, path);
     else await link(temporary, path);

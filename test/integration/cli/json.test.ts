@@ -35,6 +35,7 @@ const testedSeparately = [
   'snapshot remove',
   'backup restore',
   'node add',
+  'debug report',
 ];
 
 const currentLine = (name: string, args: readonly string[] = []): string =>

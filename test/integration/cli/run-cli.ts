@@ -26,7 +26,7 @@ const fakePeerAddresses = new Set<string>();
  * Runs the CLI as alice, without inheriting any variable from the test's environment. The result of
  * `peerArgs` becomes `COVEY_PEERS`, because the flag would put a random port into each suggested command.
  */
-export function covey(args: string[], env: Record<string, string> = {}) {
+export function covey(args: string[], env: Record<string, string> = {}, cwd = process.cwd()) {
   const at = args.findIndex((arg) => fakePeerAddresses.has(arg));
   const isOnlyPeer = at !== -1 && args.filter((arg) => arg === '--peer').length === 1;
   const peers = isOnlyPeer && { COVEY_PEERS: args[at] };
@@ -35,6 +35,7 @@ export function covey(args: string[], env: Record<string, string> = {}) {
     extendEnv: false,
     reject: false,
     stdin: 'ignore',
+    cwd,
     timeout: 20_000,
   });
 }

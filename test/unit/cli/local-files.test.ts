@@ -8,6 +8,7 @@ it.each([
   ['cp', '/etc/hosts', 'shop:/data'],
   ['app', 'source', 'shop', '.'],
   ['app', 'import', 'old.invalid:/srv/shop', '--yes'],
+  ['debug', 'report', '--json'],
 ])("rejects covey %s %s %s in the peer's image", async (...args) => {
   vi.stubEnv('IN_COVEY_IMAGE', '1');
   const program = await loadProgram(args);

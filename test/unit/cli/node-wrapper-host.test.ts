@@ -61,6 +61,8 @@ const globalOptions = addGlobalOptions(new Command()).options.map(({ long, requi
 it.each([
   'cp shop:/data /root/data',
   'cp ./theme shop:/data',
+  'debug report',
+  '--json debug report',
   'import old:/srv/shop',
   'source shop ./shop',
   'app import old:/srv/shop',
