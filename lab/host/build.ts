@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { z } from 'zod';
 import { docker, inspect } from '../docker.ts';
 import { capture } from '../run.ts';
 import { digest } from '../settings.ts';
@@ -7,21 +8,32 @@ import { digest } from '../settings.ts';
 /** The label that stores the hash of an image's build inputs. Pulled images do not have it. */
 export const recipeLabel = 'covey.recipe';
 
-/**
- * Returns the ID and recipe hash of a local image, or undefined if no image has this tag. `recipe`
- * is undefined if the lab did not build the image.
- */
-export async function localImage(
-  tag: string,
-): Promise<{ id: string; recipe: string | undefined } | undefined> {
-  const found = await inspect(
-    'image',
-    tag,
-    `{{.Id}} {{if .Config.Labels}}{{index .Config.Labels "${recipeLabel}"}}{{end}}`,
-  );
+export interface LocalImage {
+  id: string;
+  /** The hash of the build inputs. Undefined if the lab did not build the image. */
+  recipe: string | undefined;
+  /** The image's digest in the repository that its tag names, if Docker has recorded one. */
+  registryDigest: string | undefined;
+}
+
+const inspectedSchema = z.object({
+  Id: z.string(),
+  RepoDigests: z.array(z.string()).nullish(),
+  Config: z.object({ Labels: z.record(z.string(), z.string()).nullish() }).nullish(),
+});
+
+/** Returns a local image, or undefined if no image has this tag. */
+export async function localImage(tag: string): Promise<LocalImage | undefined> {
+  // A template for the label would print `<no value>` for an image that has only other labels.
+  const found = await inspect('image', tag, '{{json .}}');
   if (!found) return undefined;
-  const [id = '', recipe] = found.split(' ');
-  return { id, recipe: recipe || undefined };
+  const { Id, RepoDigests, Config } = inspectedSchema.parse(JSON.parse(found));
+  const prefix = `${tag.replace(/:[^:/]*$/, '')}@`;
+  return {
+    id: Id,
+    recipe: Config?.Labels?.[recipeLabel],
+    registryDigest: RepoDigests?.find((each) => each.startsWith(prefix))?.slice(prefix.length),
+  };
 }
 
 /** Returns a hash of the names and contents of all files under a directory. */
