@@ -33,28 +33,48 @@ export const host = {
   extraCa: process.env.NODE_EXTRA_CA_CERTS,
   /** The Debian release that provides Docker, compose and all other packages on the machines. */
   debian: process.env.COVEY_LAB_DEBIAN || 'trixie',
+  /**
+   * If not empty, the Ubuntu release that the nodes run instead. All machines then get Docker's own
+   * packages.
+   */
+  ubuntu: process.env.COVEY_LAB_UBUNTU || '',
   /** The image store of the machines' engines: `graph` (the graph driver) or `containerd`. */
   store: process.env.COVEY_LAB_STORE || 'graph',
+  /** `official` forbids stand-ins for public images, and `any` allows them. */
+  origin: process.env.COVEY_LAB_IMAGES || 'any',
 } as const;
 
-/** Throws `invalid` if COVEY_LAB_DEBIAN or COVEY_LAB_STORE has an invalid value. */
-export function assertMachineKind({ debian, store }: { debian: string; store: string } = host): void {
-  if (!/^[a-z]+$/.test(debian))
-    throw new CoveyError('invalid', `COVEY_LAB_DEBIAN has the invalid value ${JSON.stringify(debian)}.`, {
-      hint: 'Set it to the name of a Debian release, such as trixie or forky.',
-    });
-  if (store !== 'graph' && store !== 'containerd')
-    throw new CoveyError('invalid', `COVEY_LAB_STORE has the invalid value ${JSON.stringify(store)}.`, {
-      hint: 'Set it to graph or containerd.',
-    });
+type MachineKind = Record<'debian' | 'ubuntu' | 'store' | 'origin', string>;
+
+/** Throws `invalid` if a COVEY_LAB_ variable has an invalid value. */
+export function assertMachineKind({ debian, ubuntu, store, origin }: MachineKind = host): void {
+  for (const [name, value, pattern, expected] of [
+    ['DEBIAN', debian, /^[a-z]+$/, 'the name of a Debian release, such as trixie or forky'],
+    ['UBUNTU', ubuntu, /^[a-z]*$/, 'the name of an Ubuntu release, such as noble'],
+    ['STORE', store, /^(graph|containerd)$/, 'graph or containerd'],
+    ['IMAGES', origin, /^(any|official)$/, 'any or official'],
+  ] as const) {
+    if (!pattern.test(value))
+      throw new CoveyError('invalid', `COVEY_LAB_${name} has the invalid value ${JSON.stringify(value)}.`, {
+        hint: `Set it to ${expected}.`,
+      });
+  }
 }
 
 /**
  * Each variant has its own template, because an engine cannot use the data of an older engine or of
  * another image store.
  */
-const variant = [host.debian, host.store].filter((each) => each !== 'trixie' && each !== 'graph');
+const variant = [host.ubuntu || host.debian, host.store].filter(
+  (each) => each !== 'trixie' && each !== 'graph',
+);
 export const template = ['template', ...variant].join('-');
+
+/** Returns the tag of a machine image that is based on a Debian or Ubuntu release. */
+function machineTag(name: string, release: string): string {
+  if (host.ubuntu) return `covey-lab/${name}:${release}-docker-ce`;
+  return `covey-lab/${name}:${release === 'trixie' ? 'latest' : release}`;
+}
 
 type Service = 'haproxy' | 'caddy' | 'consul';
 
@@ -75,14 +95,15 @@ export const images = {
   trixie: 'debian:trixie-slim',
   bookworm: 'debian:bookworm-slim',
   forky: 'debian:forky-slim',
+  ...(host.ubuntu ? { ubuntu: `ubuntu:${host.ubuntu}` } : {}),
   node: 'node:24-trixie-slim',
   compose: composeImage,
   ...serviceImages(readFileSync(`${root}docker-compose.yml`, 'utf8')),
   peerDeps: 'covey/peer-deps:latest',
   peer: 'covey/peer:latest',
-  machine: `covey-lab/machine:${host.debian === 'trixie' ? 'latest' : host.debian}`,
-  plain: `covey-lab/plain:${host.debian === 'trixie' ? 'latest' : host.debian}`,
-  once: `covey-lab/once:${host.debian === 'trixie' ? 'latest' : host.debian}`,
+  machine: machineTag('machine', host.ubuntu || host.debian),
+  plain: machineTag('plain', host.ubuntu || host.debian),
+  once: machineTag('once', host.debian),
   git: 'covey-lab/git:latest',
   dns: 'covey-lab/dns:latest',
   pebble: 'covey-lab/pebble:latest',
@@ -92,6 +113,12 @@ export const images = {
 /** The Debian releases that covey supports on servers. */
 export const SERVER_RELEASES = ['bookworm', 'trixie'] as const;
 export type ServerRelease = (typeof SERVER_RELEASES)[number];
+
+/**
+ * The base of temporary machines. It is always Debian, whose packages the integration tests install.
+ * Without COVEY_LAB_UBUNTU, it is the nodes' image.
+ */
+export const debianMachineImage = machineTag('machine', host.debian);
 
 export const systemdImage = (release: ServerRelease): string => `covey-lab/systemd:${release}`;
 

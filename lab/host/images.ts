@@ -3,10 +3,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { exclusive } from '../exclusive.ts';
 import { type Log, limited, run, step } from '../run.ts';
-import { assertMachineKind, digest, host, images, root, SERVER_RELEASES, systemdImage } from '../settings.ts';
+import {
+  assertMachineKind,
+  debianMachineImage,
+  digest,
+  host,
+  images,
+  root,
+  SERVER_RELEASES,
+  systemdImage,
+} from '../settings.ts';
 import { type Mirror, machineMirror } from './apt.ts';
 import { build, createPuller, directoryDigest, localImage, recipeLabel, removeOldImages } from './build.ts';
 import { buildDebianImage, debianDigest } from './debian.ts';
+import { describeOrigin, requireOfficial } from './origin.ts';
 
 const IMAGES_DIR = join(root, 'lab/images');
 
@@ -21,7 +31,8 @@ interface Recipe {
   onDemand?: true;
   /** Returns a hash of the build inputs other than `needs`. */
   content: () => Promise<string>;
-  make: (recipe: string, mirror: () => Promise<Mirror>, signal?: AbortSignal) => Promise<void>;
+  /** Builds the image. Absent if the image can only be pulled. */
+  make?: (recipe: string, mirror: () => Promise<Mirror>, signal?: AbortSignal) => Promise<void>;
 }
 
 const debianTag = (release: string) => `debian:${release}-slim`;
@@ -39,7 +50,7 @@ function debianRecipe(release: string): Recipe {
 }
 
 /**
- * Returns the recipe of a substitute for a public image, built from `lab/images/NAME.Dockerfile`.
+ * Returns the recipe of a stand-in for a public image, built from `lab/images/NAME.Dockerfile`.
  */
 function substituteRecipe(tag: string, name: string): Recipe {
   const file = join(IMAGES_DIR, `${name}.Dockerfile`);
@@ -86,6 +97,31 @@ function labRecipe(tag: string, name: string, needs: string[], args: Record<stri
   };
 }
 
+/** Returns the recipe of a machine with Docker's own packages, on a Debian or Ubuntu image. */
+function dockerCeRecipe(tag: string, base: string): Recipe {
+  const context = join(IMAGES_DIR, 'machine');
+  const file = join(IMAGES_DIR, 'docker-ce.Dockerfile');
+  const args = { BASE: base, CONSUL: images.consul };
+  return {
+    tag,
+    needs: [base, images.consul],
+    pullable: false,
+    content: async () => digest(await directoryDigest(context), await readFile(file)),
+    make: (recipe, _mirror, signal) => build({ tag, recipe, context, file, args, ...(signal && { signal }) }),
+  };
+}
+
+function machineRecipes(): Recipe[] {
+  const debian = debianTag(host.debian);
+  const args = { DEBIAN: host.debian, CONSUL: images.consul };
+  if (!images.ubuntu) return [labRecipe(images.machine, 'machine', [debian, images.consul], args)];
+  return [
+    { tag: images.ubuntu, needs: [], pullable: true, content: async () => '' },
+    dockerCeRecipe(images.machine, images.ubuntu),
+    { ...dockerCeRecipe(debianMachineImage, debian), onDemand: true },
+  ];
+}
+
 /** The peer's image without covey, which each machine adds (see `peer-image.ts`). */
 const peerDeps: Recipe = {
   tag: images.peerDeps,
@@ -106,18 +142,15 @@ const recipes: Recipe[] = [
   substituteRecipe(images.consul, 'consul'),
   substituteRecipe(images.node, 'node'),
   substituteRecipe(images.compose, 'compose'),
-  labRecipe(images.machine, 'machine', [debianTag(host.debian), images.consul], {
-    DEBIAN: host.debian,
-    CONSUL: images.consul,
-  }),
+  ...machineRecipes(),
   peerDeps,
   substituteRecipe(images.caddy, 'caddy'),
   substituteRecipe(images.haproxy, 'haproxy'),
   labRecipe(images.git, 'git', [images.trixie]),
   { ...labRecipe(images.plain, 'plain', [images.machine], { MACHINE: images.machine }), onDemand: true },
   {
-    ...labRecipe(images.once, 'once', [images.machine, images.node], {
-      MACHINE: images.machine,
+    ...labRecipe(images.once, 'once', [debianMachineImage, images.node], {
+      MACHINE: debianMachineImage,
       NODE: images.node,
     }),
     onDemand: true,
@@ -147,7 +180,7 @@ export const machineImages = [
 /**
  * Provides up-to-date versions of all images that the lab needs, or of `only` and its dependencies.
  * An image is reused if it exists, otherwise pulled, otherwise built from Debian and npm packages.
- * Returns the image IDs by tag.
+ * Logs whether each public image is official or a stand-in. Returns the image IDs by tag.
  */
 export async function ensureImages(
   log: Log,
@@ -185,15 +218,17 @@ async function provide(
   }
 
   const provideOne = async (recipe: Recipe): Promise<string> => {
+    const { make } = recipe;
+    if (!make || (recipe.pullable && host.origin === 'official'))
+      return (await requireOfficial(recipe.tag, signal)).id;
     const bases = await Promise.all(recipe.needs.map((tag) => idsByTag.get(tag) ?? ''));
     const hash = digest(await recipe.content(), ...bases);
     const local = await localImage(recipe.tag);
     if (local && (local.recipe === hash || (recipe.pullable && !local.recipe))) return local.id;
-    if (recipe.pullable && !local && (await pull(recipe.tag, signal))) {
-      log(`image ${recipe.tag}: pulled`);
-    } else {
+    const isPulled = recipe.pullable && !local && (await pull(recipe.tag, signal));
+    if (!isPulled) {
       builtCount++;
-      await step(log, `image ${recipe.tag}: built`, () => recipe.make(hash, mirror, signal));
+      await step(log, `image ${recipe.tag}: built`, () => make(hash, mirror, signal));
     }
     return (await localImage(recipe.tag))?.id ?? '';
   };
@@ -207,5 +242,7 @@ async function provide(
     }),
   );
   if (builtCount > 0) await removeOldImages();
+  for (const { tag } of selected.filter(({ pullable }) => pullable))
+    log(`image ${tag}: ${describeOrigin(await localImage(tag))}`);
   return new Map(await Promise.all([...idsByTag].map(async ([tag, id]) => [tag, await id] as const)));
 }
