@@ -1,13 +1,15 @@
 import { fileURLToPath } from 'node:url';
 import puppeteer, { type Browser, type Page } from 'puppeteer-core';
 import { aptInstall } from '../../lab/host/apt.ts';
+import { host } from '../../lab/settings.ts';
 
 /**
  * Installs and starts Chromium. The browser accepts any certificate, because each test has its own
  * CA.
  */
 export async function launchChromium(...args: string[]): Promise<Browser> {
-  await aptInstall(['chromium', 'fonts-dejavu-core']);
+  // Ubuntu has Chromium only as a snap. Hosts other than Debian must provide /usr/bin/chromium.
+  if (host.isDebian) await aptInstall(['chromium', 'fonts-dejavu-core']);
   return puppeteer.launch({
     executablePath: fileURLToPath(new URL('chromium', import.meta.url)),
     args: ['--no-sandbox', ...args],
