@@ -75,11 +75,7 @@ describe.each(Object.entries(commandCases))('%s --json', (command, { args, handl
   });
 });
 
-/**
- * One command of each kind: a single call, a stream, an operation, and several calls. test/full
- * covers the others.
- */
-test.each(['status', 'watch', 'deploy', 'drain'])('%s --json prints an error as JSON', expectErrorAsJson);
+test.each(Object.keys(commandCases))('%s --json prints an error as JSON', expectErrorAsJson);
 
 test('health --json prints all peers in one document, and fails if one is unreachable', async () => {
   const [one, stopped] = [await startFakePeer({}), await startFakePeer({})];

@@ -4,8 +4,8 @@ import { afterEach, expect, it } from 'vitest';
 import { openDrillLanes } from '../../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../../src/drill/load.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
-import { HOST, type HoldNodes, names, startHoldNodes } from '../../integration/proxy/hold-nodes.ts';
-import { sustainableRate } from '../../integration/proxy/sustainable-rate.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
+import { sustainableRate } from './sustainable-rate.ts';
 
 /**
  * Requests per second across three nodes and all connection types, if the host can sustain them.

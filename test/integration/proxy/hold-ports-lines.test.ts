@@ -1,8 +1,8 @@
 import { createConnection } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { type DnsLookup, serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
-import { type HoldNodes, type Name, startHoldNodes } from '../../integration/proxy/hold-nodes.ts';
-import { openWire, type Wire } from '../../integration/proxy/streams.ts';
+import { type HoldNodes, type Name, startHoldNodes } from './hold-nodes.ts';
+import { openWire, type Wire } from './streams.ts';
 
 const TCP = 2222;
 /** The port for connections from other nodes, which pass the client's address by PROXY protocol. */
