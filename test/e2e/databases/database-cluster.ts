@@ -1,12 +1,12 @@
-import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
 import { seededRandom } from '../../support/gossip-simulation.ts';
-import { FAULTS, type Fault } from '../moves.ts';
+import { FAULTS, type Fault, waitUntilIdle } from '../moves.ts';
 import {
   covey,
   deploy,
@@ -23,7 +23,7 @@ import {
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
 const ROUNDS = Number(process.env.COVEY_ROUNDS ?? 3);
 /** Long enough for a heavily loaded host. */
-const LONG_TIMEOUT_MS = 600_000;
+export const LONG_TIMEOUT_MS = 600_000;
 /** The number of rows to write before a fault, and again under the new leader. */
 const ROWS = 200;
 const WRITER = 'covey-test-writer';
@@ -63,8 +63,6 @@ const appSchema = z.object({
 
 /** Transforms the example's Dockerfile for the members. */
 export type DockerfileTransform = (dockerfile: string) => string;
-export const onForky: DockerfileTransform = (dockerfile) =>
-  dockerfile.replace('debian:trixie', 'debian:forky');
 
 /**
  * Deploys a clustered database before the tests of a file and removes it afterwards. Also declares
@@ -86,7 +84,7 @@ export function useDatabaseCluster(
 
   /** Returns the role of each node's member, as reported by the peer on `observer`. */
   async function members(observer: NodeName): Promise<Map<NodeName, string | undefined>> {
-    const { stdout } = await covey(observer, 'app', app.name, '--json');
+    const { stdout } = await covey(observer, 'app', 'show', app.name, '--json');
     const { balanced } = appSchema.parse(JSON.parse(stdout)).app;
     return new Map(balanced.map(({ node, members: [member] }) => [node, member?.role]));
   }
@@ -94,7 +92,7 @@ export function useDatabaseCluster(
   /** Waits until the line for a node's member in `covey app show` contains the text. */
   const waitForMemberStatus = (node: NodeName, text: string) =>
     eventually(
-      () => covey('node1', 'app', app.name),
+      () => covey('node1', 'app', 'show', app.name),
       ({ stdout }) => stdout.split('\n').some((line) => line.startsWith(node) && line.includes(text)),
       LONG_TIMEOUT_MS,
       1_000,
@@ -194,7 +192,14 @@ export function useDatabaseCluster(
     address = addressOf((await exec(['database', 'shop'])).trim());
     await query('node2', 'CREATE TABLE numbers (id bigint PRIMARY KEY)');
   }, 2 * LONG_TIMEOUT_MS);
-  afterAll(removeAll, LONG_TIMEOUT_MS);
+  afterAll(async () => {
+    for (const node of NODES) {
+      await lab.start(node);
+      await must(node, 'docker', 'rm', '-f', WRITER);
+    }
+    await waitUntilIdle([app]);
+    await removeAll();
+  }, LONG_TIMEOUT_MS);
 
   it.each(Object.entries(durability))('flushes commits to disk: %s returns %s', async (sql, value) => {
     expect((await query('node1', sql)).trim()).toBe(value);
@@ -204,7 +209,6 @@ export function useDatabaseCluster(
     app: () => app,
     container,
     publish,
-    removeAll,
     exec,
     query,
     members,
@@ -213,6 +217,35 @@ export function useDatabaseCluster(
     startWriter,
     expectNothingLost,
   };
+}
+
+interface ClientOptions {
+  secrets: Record<string, string>;
+  /** The example's alternative compose file. */
+  composeFile?: string;
+}
+
+/** Deploys an example that uses the database on node1, and removes it when the test has finished. */
+export async function deployClient(
+  example: string,
+  { secrets, composeFile }: ClientOptions,
+): Promise<PublishedApp> {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-database-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await cp(`examples/${example}`, directory, { recursive: true });
+  if (composeFile) await rename(join(directory, composeFile), join(directory, 'docker-compose.yml'));
+  const published = await lab.publish(directory, `client-${example}`);
+  const client = { ...identify(published.http, 'master'), ...published };
+  onTestFinished(async () => {
+    await destroy(client.http);
+    await dropSnapshots(client);
+  }, LONG_TIMEOUT_MS);
+  for (const [name, input] of Object.entries(secrets)) {
+    const set = ['covey', 'secret', 'set', client.http, name, '--branch', 'master', '--trim'];
+    expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
+  }
+  await deploy('node1', client.http, '--master', 'node1');
+  return client;
 }
 
 type Cluster = ReturnType<typeof useDatabaseCluster>;
@@ -284,11 +317,11 @@ export function testRollingDeploy({ app, waitUntilHealthy, startWriter, expectNo
 }
 
 /** Declares tests that no acknowledged row is lost when the leader's node fails. */
-export function testLeaderFaults(cluster: Cluster) {
+export function testLeaderFaults(cluster: Cluster, rounds = ROUNDS) {
   const random = seededRandom(SEED);
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
-  it.each(Array.from({ length: ROUNDS }, (_, round) => round + 1))(
+  it.each(Array.from({ length: rounds }, (_, round) => round + 1))(
     `loses no acknowledged row if the leader's node fails (seed ${SEED}, round %i)`,
     { timeout: 2 * LONG_TIMEOUT_MS },
     async (round) => {

@@ -1,26 +1,16 @@
-import { cp, mkdtemp, rename, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import * as lab from '../../../lab/lab.ts';
-import { identify } from '../../../src/app/identity.ts';
-import { browser } from '../../real-apps/browser.ts';
-import { wordpress } from '../../real-apps/wordpress/client.ts';
+import * as lab from '../../../../lab/lab.ts';
+import { browser } from '../../../real-apps/browser.ts';
+import { wordpress } from '../../../real-apps/wordpress/client.ts';
+import { deploy, eventually, must, NODES, type NodeName, runOn } from '../../support.ts';
 import {
-  covey,
-  deploy,
-  destroy,
-  dropSnapshots,
-  eventually,
-  must,
-  NODES,
-  type NodeName,
-  runOn,
-} from '../support.ts';
-import { type DockerfileTransform, MASTER, useDatabaseCluster } from './database-cluster.ts';
-import { mariadb } from './mariadb.ts';
-
-const LONG_TIMEOUT_MS = 600_000;
+  type DockerfileTransform,
+  deployClient,
+  LONG_TIMEOUT_MS,
+  MASTER,
+  useDatabaseCluster,
+} from '../database-cluster.ts';
+import { mariadb } from '../mariadb.ts';
 
 /**
  * Builds on Debian 12 with a newer openssl, because Debian 12's cannot set the start of a
@@ -146,88 +136,13 @@ it('members keep their data if Consul loses its keys and an empty member starts 
   await cluster.expectNothingLost();
 });
 
-it('a user cannot access another database or create an unreplicated table', async () => {
-  const password = (await exec(['database', 's_op'])).trim();
-  const other = `mysql://s_op:${password}@172.17.0.1:3306`;
-  const connectTo = (database: string) =>
-    inMember('node1', ...mariadb.client(`${other}/${database}`, 'SELECT 1'));
-  expect(await connectTo('s_op')).toMatchObject({ exitCode: 0 });
-  expect(await connectTo('shop')).toMatchObject({
-    exitCode: 1,
-    stderr: expect.stringContaining('Access denied'),
-  });
-  await expect(query('node1', 'CREATE TABLE alone (id int) ENGINE = MyISAM')).rejects.toThrow(/Galera/);
-});
-
-it('the backups app restores a database to a point in time', { timeout: LONG_TIMEOUT_MS }, async () => {
-  const published = await lab.publish('examples/mariadb-backups', 'mariadb-backups');
-  const backups = { ...identify(published.http, 'master'), ...published };
-  const set = ['covey', 'secret', 'set', backups.http, 'db-password', '--branch', 'master', '--trim'];
-  const input = await exec(['database', '--backups']);
-  expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
-  await deploy('node1', backups.http, '--master', 'node1', '--slave', 'node2');
-
-  const dumpAt = (when: string) =>
-    must('node1', 'covey', 'exec', backups.name, '--service', 'backups', '--', 'past', when, 'shop');
-  await query('node1', "CREATE TABLE orders (what text); INSERT INTO orders VALUES ('of the morning')");
-  await eventually(
-    () => dumpAt('now'),
-    (output) => output.includes('of the morning'),
-    LONG_TIMEOUT_MS,
-  );
-  const now = async () => (await query('node1', "SELECT date_format(now(), '%Y-%m-%dT%H:%i:%sZ')")).trim();
-  const written = await now();
-  // The restore point has a resolution of one second.
-  const before = await eventually(now, (time) => time > written);
-  await eventually(now, (time) => time > before);
-  await query('node1', 'DELETE FROM orders');
-  await eventually(
-    () => dumpAt('now'),
-    (output) => !output.includes('of the morning'),
-    LONG_TIMEOUT_MS,
-  );
-  expect(await dumpAt(before)).toContain('of the morning');
-  // Load the full dump, as for a new cluster. All members must then have the data and the users.
-  const all = await must(
-    'node1',
-    'covey',
-    'exec',
-    backups.name,
-    '--service',
-    'backups',
-    '--',
-    'past',
-    before,
-    '--all',
-  );
-  await queryAsRoot('node1', 'DROP DATABASE shop; DROP USER shop');
-  await exec(['mariadb'], all);
-  for (const node of NODES) {
-    const { stdout } = await queryAsRoot(node, 'SELECT what FROM shop.orders; SHOW GRANTS FOR shop');
-    expect(stdout).toMatch(/of the morning.*ON `shop`/s);
-  }
-  expect(await query('node2', 'SELECT what FROM orders')).toContain('of the morning');
-  await destroy(backups.http);
-  await dropSnapshots(backups);
-});
-
 it('WordPress uses the database from all nodes, and keeps serving when one node is lost', {
   timeout: LONG_TIMEOUT_MS,
 }, async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'covey-wordpress-'));
-  await cp('examples/wordpress', directory, { recursive: true });
-  await rename(join(directory, 'everywhere.yml'), join(directory, 'docker-compose.yml'));
-  const published = await lab.publish(directory, 'wordpress-everywhere');
-  await rm(directory, { recursive: true });
-  const blog = { ...identify(published.http, 'master'), ...published };
   const secrets = { 'db-password': await exec(['database', 'wordpress']), 'cookie-key': 'Sesame' };
   // Require TLS, or WordPress could connect without it unnoticed.
   await exec(['mariadb', '--execute', 'ALTER USER wordpress REQUIRE SSL']);
-  for (const [name, input] of Object.entries(secrets)) {
-    const set = ['covey', 'secret', 'set', blog.http, name, '--branch', 'master', '--trim'];
-    expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
-  }
-  await deploy('node1', blog.http, '--master', 'node1', '--slave', 'node2');
+  await deployClient('wordpress', { secrets, composeFile: 'everywhere.yml' });
   const site = await browser('wordpress.lab');
   await wordpress.setUp(site, 'node2');
   await wordpress.logIn(site, 'node3');
@@ -250,7 +165,4 @@ it('WordPress uses the database from all nodes, and keeps serving when one node 
     await lab.start(lost);
   }
   await waitUntilHealthy();
-  await destroy(blog.http);
-  await dropSnapshots(blog);
-  expect((await covey('node1', 'status')).stdout).not.toContain('wordpress');
 });

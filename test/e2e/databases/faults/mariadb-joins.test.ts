@@ -1,10 +1,9 @@
 import { expect, it } from 'vitest';
-import * as lab from '../../../lab/lab.ts';
-import { eventually, must, NODES, type NodeName, runOn } from '../support.ts';
-import { testHungLeader, useDatabaseCluster } from './database-cluster.ts';
-import { mariadb } from './mariadb.ts';
+import * as lab from '../../../../lab/lab.ts';
+import { eventually, must, NODES, type NodeName, runOn } from '../../support.ts';
+import { LONG_TIMEOUT_MS, testHungLeader, useDatabaseCluster } from '../database-cluster.ts';
+import { mariadb } from '../mariadb.ts';
 
-const LONG_TIMEOUT_MS = 600_000;
 const JOINER = 'node3';
 const OTHERS = NODES.filter((node) => node !== JOINER);
 

@@ -1,0 +1,4 @@
+import { testLeaderFaults, useDatabaseCluster } from '../database-cluster.ts';
+import { postgres } from '../postgres.ts';
+
+testLeaderFaults(useDatabaseCluster(postgres));
