@@ -1,20 +1,22 @@
+// What the scripts of the old handler's operators rely on: Consul events, the maintenance key, `HAPROXY`
+// and the old spellings of commands. The tests run in order, on one app.
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { arm, disarm } from './fault-injection.ts';
 import {
   composeFile,
   covey,
-  deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
   NODES,
-  type NodeName,
   type PublishedApp,
   publish,
   record,
   requestVia,
-  rootCertificate,
   runOn,
 } from './support.ts';
 
@@ -41,17 +43,30 @@ const ssh = `  ssh:
 `;
 let app: PublishedApp;
 
+const publishRelease = (release: string) =>
+  publish('operators', { compose: composeFile(HOST, ssh), release });
+const payload = (fields: object) => JSON.stringify({ repo: app.http, branch: 'master', ...fields });
+
 beforeAll(async () => {
-  app = await publish('operators', { compose: composeFile(HOST, ssh) });
+  app = await publishRelease('one');
   await destroy(app.http);
 });
-afterAll(() => destroy(app.http));
+afterAll(async () => {
+  await disarm('node2');
+  await must('node1', 'consul', 'kv', 'delete', `maintenance/${app.name}`);
+  await destroy(app.http);
+  await dropSnapshots(app);
+});
 
 /** Fires a Consul event on a node, as operators' scripts do. Returns the event's ID. */
 async function fireEvent(node: string, name: string, payload: string): Promise<string> {
   const output = await must(node, 'consul', 'event', `-name=${name}`, payload);
   return /Event ID: (\S+)/.exec(output)?.[1] ?? '';
 }
+
+/** Sends one request on one connection to the app's TCP port, without retries. */
+const fetchReleaseOverTcp = (node: string) =>
+  must(node, 'curl', '-sS', '--fail', '--max-time', '25', 'http://127.0.0.1:2222/release');
 
 describe('consul event', () => {
   it('deploys from an SSH URL when fired on a node that is neither master nor slave', async () => {
@@ -99,7 +114,7 @@ describe('maintenance', () => {
     ['enabled with the CLI', undefined, undefined],
   ])('%s serves the maintenance page on every path until it is disabled', async (_how, put, remove) => {
     const key = `maintenance/${app.name}`;
-    await must('node2', ...(put ? [...put, key, 'x'] : ['covey', 'maintenance', 'on', app.name]));
+    await must('node2', ...(put ? [...put, key, 'x'] : ['covey', 'app', 'maintenance', 'on', app.name]));
     for (const node of NODES) {
       const page = await eventually(
         () => requestVia(node, { host: HOST, path: '/any/path' }),
@@ -108,8 +123,8 @@ describe('maintenance', () => {
       expect(page.headers['retry-after']).toMatch(/^\d+$/);
       expect(page.body).toContain('<html');
     }
-    expect(await must('node3', 'covey', 'apps')).toMatch(/maintenance/);
-    await must('node3', ...(remove ? [...remove, key] : ['covey', 'maintenance', 'off', app.name]));
+    expect(await must('node3', 'covey', 'app', 'list')).toMatch(/maintenance/);
+    await must('node3', ...(remove ? [...remove, key] : ['covey', 'app', 'maintenance', 'off', app.name]));
     for (const node of NODES) {
       await eventually(
         () => requestVia(node, { host: HOST, path: '/release' }),
@@ -147,107 +162,85 @@ backend backend-ssh-service
 
   it.each(NODES)('serves the port on %s', async (node) => {
     const output = await eventually(
-      () => must(node, 'curl', '-sf', '--max-time', '5', 'http://127.0.0.1:2222/release'),
+      () => fetchReleaseOverTcp(node),
       () => true,
       20_000,
     );
     expect(output).toBe('one\n');
   });
+
+  it.each([
+    ['on the same master', 'two', 'node1', 'node2'],
+    ['during a move', 'three', 'node2', 'node1'],
+  ])(
+    'holds a connection to the stopped app for its next release, %s',
+    async (_, release, master, replica) => {
+      await publishRelease(release);
+      const point = await arm('node2', `begin:start@${master}`, 'wait');
+      const placement = ['--master', master, '--replica', replica];
+      const deploying = covey('node2', 'app', 'deploy', app.http, 'master', ...placement, '--wait');
+      await point.reached(deploying);
+      const responses = Promise.all(NODES.map(fetchReleaseOverTcp));
+      try {
+        expect(await Promise.race([responses, sleep(1_000, 'none')])).toBe('none');
+      } finally {
+        await point.release();
+      }
+      expect(await responses).toEqual(NODES.map(() => `${release}\n`));
+      expect(await deploying).toMatchObject({ exitCode: 0 });
+      expect(await fetchReleaseOverTcp('node3')).toBe(`${release}\n`);
+    },
+  );
 });
 
-describe('a manual edit of a record', () => {
-  it('that breaks the JSON leaves the routes unchanged, and is reported until it is fixed', async () => {
-    const key = `app/${app.name}`;
-    const good = await must('node1', 'consul', 'kv', 'get', key);
-    await must('node1', 'consul', 'kv', 'put', key, '{ "broken": ');
-    try {
-      await eventually(
-        () => covey('node2', 'status'),
-        ({ stdout }) => stdout.includes(`app/${app.name} is not valid JSON`),
-      );
-      for (const node of NODES)
-        expect((await requestVia(node, { host: HOST, path: '/release' })).status).toBe(200);
-    } finally {
-      await must('node1', 'consul', 'kv', 'put', key, good.trim());
-    }
-    // Wait for the retry of any replication that the broken record made fail.
-    await eventually(
-      () => covey('node2', 'status'),
-      ({ exitCode }) => exitCode === 0,
-    );
-  });
-});
-
-describe('a peer that is killed', () => {
-  it('does not interrupt apps and routes, and can be restarted', async () => {
-    await must('node1', 'docker', 'kill', 'covey-peer');
-    expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
-    await must('node1', 'docker', 'start', 'covey-peer');
-    await eventually(
-      () => must('node1', 'covey', 'health'),
-      () => true,
-    );
-    expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
+describe('covey debug event', () => {
+  it('follows an event until it is done with --wait, and another node lists the event', async () => {
+    const { commit } = await publishRelease('four');
+    const event = ['debug', 'event', 'deploy', payload({ master: 'node2' })];
+    const fired = await covey('node3', ...event, '--wait', '--json');
+    expect([fired.exitCode, fired.stderr]).toEqual([0, '']);
+    const states = fired.stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { id: string; state: string });
+    expect([states[0]?.state, states.at(-1)?.state]).toEqual(['fired', 'done']);
+    const id = String(states[0]?.id);
+    expect(await record(app.name)).toMatchObject({ master: 'node2', slave: null, deploy_id: id, commit });
+    const listed = await covey('node1', 'debug', 'event', '--json');
+    expect(JSON.parse(listed.stdout)).toMatchObject({
+      enabled: true,
+      events: expect.arrayContaining([expect.objectContaining({ id, state: 'done', apps: [app.name] })]),
+    });
   });
 
-  it('stops an app after its restart if the record now names another master', async () => {
-    const key = `app/${app.name}`;
-    const good = await must('node2', 'consul', 'kv', 'get', key);
-    await must('node1', 'docker', 'kill', 'covey-peer');
-    await must('node2', 'consul', 'kv', 'put', key, JSON.stringify({ ...JSON.parse(good), master: 'node2' }));
-    try {
-      await must('node1', 'docker', 'start', 'covey-peer');
-      await eventually(
-        () => must('node1', 'docker', 'ps', '--format', '{{.Names}}'),
-        (names) => !names.includes(app.project),
-      );
-      const mount = [
-        'docker',
-        'run',
-        '--rm',
-        '-v',
-        `${app.project}_data:/data`,
-        'debian:trixie-slim',
-        'true',
-      ];
-      const { exitCode, stderr } = await runOn('node1', mount);
-      expect(exitCode).not.toBe(0);
-      expect(stderr).toMatch(/whose master is node2/);
-    } finally {
-      await must('node2', 'consul', 'kv', 'put', key, good.trim());
-    }
-    await must('node1', 'docker', 'restart', 'covey-peer');
-    await eventually(
-      () => requestVia('node3', { host: HOST, path: '/notes' }),
-      ({ status }) => status === 200,
-    );
-    await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
+  it('fails with the error of a rejected operation, and does not fire an invalid event', async () => {
+    const refused = await covey('node2', 'debug', 'event', 'deploy', payload({ master: 'nobody' }), '--wait');
+    expect(refused.exitCode).toBe(65);
+    expect(refused.stderr).toContain('Cannot use nobody as the master: there is no such node.');
+    const invalid = await covey('node2', 'debug', 'event', 'deploy', payload({}));
+    expect([invalid.exitCode, invalid.stdout]).toEqual([65, '']);
+    expect(invalid.stderr).toContain('master: ');
   });
 });
 
-describe('nodes that disagree about an app’s master', () => {
-  /** Edits the domain map of a node's HAProxy to simulate an outdated view of the records. */
-  const setRoute = (node: NodeName, host: string, backend: string) =>
-    must(
-      node,
-      ...['docker', 'exec', 'covey-peer', 'node', '-e'],
-      `const socket = require('net').connect('/run/covey/haproxy.sock');
-       socket.end('set map /var/lib/covey/haproxy/domains.map ${host} ${backend}\\n');
-       socket.on('data', (data) => process.stdout.write(data));`,
-    );
-
-  it('reject a request quickly instead of forwarding it in a loop', async () => {
-    const ca = await rootCertificate('node1');
-    await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-    await setRoute('node1', HOST, 'node-node2');
-    try {
-      const startedAt = Date.now();
-      expect((await requestVia('node2', { host: HOST, path: '/release' })).status).toBe(503);
-      await expect(requestVia('node2', { host: HOST, path: '/release', ca })).rejects.toThrow();
-      expect(Date.now() - startedAt).toBeLessThan(10_000);
-    } finally {
-      await setRoute('node1', HOST, 'node-node1');
-    }
-    expect((await requestVia('node2', { host: HOST, path: '/release', ca })).status).toBe(200);
-  });
+// This is the only lab test with the old spellings. The unit tests have the complete table.
+it('the old spellings of commands and flags still deploy, show and destroy an app', async () => {
+  await must(
+    'node3',
+    'covey',
+    'deploy',
+    app.http,
+    'master',
+    '--master',
+    'node2',
+    '--slave',
+    'node3',
+    '--wait',
+  );
+  expect(await record(app.name)).toMatchObject({ master: 'node2', slave: 'node3' });
+  expect(await must('node3', 'covey', 'apps')).toMatch(/^operators\S* .*node2 +node3 /m);
+  const { stdout } = await covey('node3', 'app', app.name, '--json');
+  expect(JSON.parse(stdout)).toMatchObject({ app: { master: 'node2', slave: 'node3' } });
+  await must('node3', 'covey', 'destroy', app.http, 'master', '--yes', '--wait');
+  expect(await record(app.name)).toBeUndefined();
 });
