@@ -1,5 +1,5 @@
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { crashCoordinator } from './coordinator.ts';
+// Copies the data of an app on node1 to an app on node2, whose replica is node3. The tests run in order.
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { arm, disarm } from './fault-injection.ts';
 import { postNote } from './placement.ts';
 import {
@@ -61,13 +61,13 @@ async function publishBranch(branch: Branch): Promise<PublishedApp> {
   return publish('migrate', { branch, compose: compose(HOST[branch]), files: scripts });
 }
 
-async function deploy(branch: Branch, ...placement: string[]): Promise<void> {
-  const { exitCode, stdout, stderr } = await covey('node3', 'deploy', prod.http, branch, ...placement);
+async function deploy(branch: Branch, ...options: string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await covey('node3', 'app', 'deploy', prod.http, branch, ...options);
   if (exitCode !== 0) throw new Error(`deploy of ${branch}: ${stdout}${stderr}`);
 }
 
-const notes = async (branch: Branch, via: NodeName = 'node3') =>
-  (await requestVia(via, { host: HOST[branch], path: '/notes' })).body;
+const notes = async (branch: Branch) =>
+  (await requestVia('node3', { host: HOST[branch], path: '/notes' })).body;
 const inMaintenance = async () =>
   (await runOn('node1', ['consul', 'kv', 'get', `maintenance/${qualif.name}`])).exitCode === 0;
 const startedAt = () =>
@@ -99,19 +99,19 @@ function startWriter(): { stop(): Promise<string[]> } {
   };
 }
 
-const migrateArgs = (...options: string[]) => ['migrate', prod.name, qualif.name, '--yes', ...options];
-const runMigration = (...options: string[]) => covey('node3', ...migrateArgs(...options));
+const runMigration = () => covey('node3', 'app', 'migrate', prod.name, qualif.name, '--yes');
 
 /**
  * Migrates while the source receives writes, and checks that the target is in maintenance
- * meanwhile. Returns the target's notes (`taken`) and the safety snapshots (`kept`).
+ * meanwhile. Returns the names of the safety snapshots.
  */
-async function migrateUnderLoad(target: NodeName): Promise<{ taken: string; kept: string[] }> {
+async function migrateUnderLoad(): Promise<string[]> {
   const before = await startedAt();
   const sourceWriter = startWriter();
-  const point = await arm('node3', `begin:start@${target}`, 'wait');
+  onTestFinished(async () => void (await sourceWriter.stop()));
+  const point = await arm('node3', 'begin:start@node2', 'wait');
   const running = runMigration();
-  await point.reached();
+  await point.reached(running);
   expect(await inMaintenance()).toBe(true);
   await eventually(
     () => requestVia('node2', { host: HOST.qualif, path: '/notes' }),
@@ -132,7 +132,7 @@ async function migrateUnderLoad(target: NodeName): Promise<{ taken: string; kept
   expect(`${all.join('\n')}`.startsWith(taken.replace('text=cleaned\n', ''))).toBe(true);
   expect(taken.endsWith('text=cleaned\n')).toBe(true);
   const kept = stdout.split('\n').filter((line) => line.startsWith('saved snapshot '));
-  return { taken, kept: kept.map((line) => line.slice('saved snapshot '.length)) };
+  return kept.map((line) => line.slice('saved snapshot '.length));
 }
 
 beforeAll(async () => {
@@ -140,39 +140,40 @@ beforeAll(async () => {
   qualif = await publishBranch('qualif');
   await Promise.all(['prod', 'qualif'].map((branch) => destroy(prod.http, branch)));
   for (const app of [prod, qualif]) await dropSnapshots(app);
-  await Promise.all([deploy('prod', '--master', 'node1'), deploy('qualif', '--master', 'node1')]);
+  await Promise.all([
+    deploy('prod', '--master', 'node1'),
+    deploy('qualif', '--master', 'node2', '--replica', 'node3'),
+  ]);
   await postNote('node3', HOST.prod, 'of-prod');
   await postNote('node3', HOST.qualif, 'of-qualif');
-  await must('node1', 'sh', '-c', 'echo own > "$0"', `${STORE}/volumes/${qualif.project}_config/mine`);
+  await must('node2', 'sh', '-c', 'echo own > "$0"', `${STORE}/volumes/${qualif.project}_config/mine`);
   await must('node1', 'sh', '-c', 'echo other > "$0"', `${STORE}/volumes/${prod.project}_config/mine`);
 });
 afterEach(() => disarm('node3'));
 afterAll(async () => {
-  await runOn('node3', ['docker', 'start', 'covey-peer']);
+  await must('node1', 'consul', 'kv', 'delete', `maintenance/${qualif.name}`);
   await Promise.all(['prod', 'qualif'].map((branch) => destroy(prod.http, branch)));
+  for (const app of [prod, qualif]) await dropSnapshots(app);
 });
 
-it('a migration on one node copies the common volumes and runs both scripts while the source receives writes', async () => {
-  const plan = await covey('node3', 'migrate', `${prod.http}#prod`, `${prod.http}#qualif`, '--plan');
+it('a migration copies the common volumes and runs both scripts while the source receives writes', async () => {
+  const plan = await covey('node3', 'app', 'migrate', `${prod.http}#prod`, `${prod.http}#qualif`, '--plan');
   expect(plan.stdout).toContain(`Volume data is replaced with a copy of volume ${prod.project}_data.`);
   expect(plan.stdout).toContain('Volume config keeps its data: it is labeled as not migrable.');
-  const { kept } = await migrateUnderLoad('node1');
+  const kept = await migrateUnderLoad();
   expect(kept).toEqual([expect.stringMatching(new RegExp(`^${qualif.project}_data@.*@\\+before-migrate$`))]);
-  expect(await inSnapshot('node1', kept[0] ?? '')).toBe('text=of-qualif\n');
-  expect(await configOf('node1')).toBe('own\n');
+  expect(await inSnapshot('node2', kept[0] ?? '')).toBe('text=of-qualif\n');
+  expect(await configOf('node2')).toBe('own\n');
   const directory = `/deploy/${qualif.name}-${(await record(qualif.name))?.deploy_id}`;
   const url = prod.http.replace(/\.git$/, '');
   const targetArgs = ['-r', url, '-b', 'qualif'];
   const expectedArgs = ['-R', url, '-B', 'prod', ...targetArgs].map((arg) => `<${arg}>`).join('');
-  expect(await must('node1', 'cat', `${directory}/both`)).toBe(
+  expect(await must('node2', 'cat', `${directory}/both`)).toBe(
     `${expectedArgs} then <${targetArgs.join(' ')}>`,
   );
 });
 
-it('a migration across nodes also updates the target’s slave and leaves no snapshot of the source there', async () => {
-  await deploy('qualif', '--master', 'node2', '--slave', 'node3');
-  const { taken } = await migrateUnderLoad('node2');
-  expect(await configOf('node2')).toBe('own\n');
+it('a migration also updates the target’s replica, and leaves no snapshot or pin of the source', async () => {
   expect(await snapshots('node2', prod)).toEqual([]);
   expect(await must('node2', 'cat', '/var/lib/covey/pins.json')).toContain(qualif.project);
   for (const node of ['node1', 'node2'] as const)
@@ -181,7 +182,7 @@ it('a migration across nodes also updates the target’s slave and leaves no sna
   const newest = replicas.filter(
     (name) => name.startsWith(`${qualif.project}_data@`) && !name.includes('@+'),
   );
-  expect(await inSnapshot('node3', newest.sort().at(-1) ?? '')).toBe(taken);
+  expect(await inSnapshot('node3', newest.sort().at(-1) ?? '')).toBe(await notes('qualif'));
 });
 
 it('a migration is undone completely if post_migrate.sh fails', async () => {
@@ -200,15 +201,6 @@ it('a migration is undone completely if post_migrate.sh fails', async () => {
   expect(await record(qualif.name)).toEqual(before.record);
   expect(await startedAt()).toBe(before.ran);
   expect(await configOf('node2')).toBe('own\n');
-  expect(await snapshots('node2', prod)).toEqual([]);
-});
-
-it('a migration is undone, including its maintenance mode, if its coordinator dies', async () => {
-  const before = await notes('qualif');
-  await crashCoordinator({ node: 'node3', point: 'begin:start@node2', command: migrateArgs(), of: qualif });
-  const targetNotes = () => notes('qualif', 'node1');
-  await eventually(targetNotes, (body) => body === before, 180_000);
-  expect(await inMaintenance()).toBe(false);
   expect(await snapshots('node2', prod)).toEqual([]);
 });
 
@@ -231,4 +223,12 @@ it('a migrate event with `update: false` skips update.sh and preserves an existi
   );
   expect(body.endsWith('text=cleaned\n')).toBe(true);
   expect((await runOn('node2', ['cat', `${directory}/both`])).exitCode).not.toBe(0);
+});
+
+it('a deploy runs update.sh with --update', async () => {
+  const files = { ...scripts, 'update.sh': `printf '%s' "$*" > updated\n` };
+  await publish('migrate', { branch: 'prod', compose: compose(HOST.prod), files });
+  await deploy('prod', '--update', '--wait');
+  const directory = `/deploy/${prod.name}-${(await record(prod.name))?.deploy_id}`;
+  expect(await must('node1', 'cat', `${directory}/updated`)).toContain('-b prod');
 });

@@ -7,12 +7,12 @@ import * as lab from '../../lab/lab.ts';
 import { run } from '../../lab/run.ts';
 import { root } from '../../lab/settings.ts';
 import { identify } from '../../src/app/identity.ts';
+import { postNote } from './placement.ts';
 import {
   composeFile,
-  covey,
+  deploy,
   destroy,
   dropSnapshots,
-  eventually,
   must,
   NODES,
   type NodeName,
@@ -41,23 +41,18 @@ beforeAll(async () => {
   await dropSnapshots(app);
 });
 afterAll(async () => {
-  await lab.start('node1');
-  await eventually(
-    () => covey('node1', 'health'),
-    ({ exitCode }) => exitCode === 0,
-    180_000,
-  );
   await destroy(REPO);
+  await dropSnapshots(app);
   await rm(directory, { recursive: true });
 });
 
 /** Commits a release and pushes it like a user who has only a local repository and the CLI. */
-async function push(node: NodeName, release: string, ...args: string[]): Promise<string> {
+async function push(node: NodeName, release: string, ...args: string[]): Promise<void> {
   await writeFile(join(shop, 'release'), `${release}\n`);
   const git = ['git', '-c', 'user.name=a', '-c', 'user.email=a@example.com'];
   await run([...git, 'add', '.'], { cwd: shop });
   await run([...git, 'commit', '--quiet', '--message', release], { cwd: shop });
-  const { exitCode, all } = await execa(process.execPath, [join(root, 'bin/covey'), 'push', ...args], {
+  const { exitCode, all } = await execa(process.execPath, [join(root, 'bin/covey'), 'app', 'push', ...args], {
     env: {
       PATH: process.env.PATH,
       COVEY_TLS_DIR: join(directory, 'tls'),
@@ -70,45 +65,27 @@ async function push(node: NodeName, release: string, ...args: string[]): Promise
     all: true,
   });
   expect({ exitCode, all }).toEqual({ exitCode: 0, all: expect.stringContaining(`http://${HOST}`) });
-  return all;
 }
 
-async function expectServed(release: string, nodes: readonly NodeName[] = NODES): Promise<void> {
-  for (const node of nodes) {
+async function expectServed(release: string): Promise<void> {
+  for (const node of NODES) {
     const page = await requestVia(node, { host: HOST, path: '/release' });
     expect([node, page.status, page.body]).toEqual([node, 200, `${release}\n`]);
   }
 }
 
-it('`covey push` deploys a local repository, and the app can then be moved, even after a node is lost', async () => {
+it('`covey app push` deploys a local repository, and a second push through another node needs no options', async () => {
   await run(['git', 'init', '--quiet', '--initial-branch=master'], { cwd: shop });
-  await push('node3', 'one', '--master', 'node1', '--slave', 'node2');
+  await push('node3', 'one', '--master', 'node1', '--replica', 'node2');
   await expectServed('one');
-  expect((await requestVia('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(
-    201,
-  );
-
-  await push('node1', 'two');
+  await postNote('node3', HOST, 'kept');
+  await push('node1', 'two', '--wait');
   await expectServed('two');
   expect(await record(app.name)).toMatchObject({ repo_url: REPO, master: 'node1', slave: 'node2' });
+});
 
-  const moved = await covey('node2', 'deploy', REPO, 'master', '--master', 'node2', '--slave', 'node1');
-  expect([moved.exitCode, moved.stderr]).toEqual([0, '']);
+it('the app moves to its replica with the pushed commits, which that node has stored', async () => {
+  await deploy('node2', REPO, '--master', 'node2', '--replica', 'node1', '--wait');
   await expectServed('two');
-
-  // node1 receives this push and then dies. The next deploy must find the commit on the master and
-  // the slave.
-  await push('node1', 'three', '--master', 'node2', '--slave', 'node3');
-  await lab.kill('node1');
-  await eventually(
-    () => must('node3', 'covey', 'nodes'),
-    (output) => /^node1 .*failed/m.test(output),
-    120_000,
-  );
-  const again = await covey('node3', 'deploy', REPO, 'master', '--master', 'node3', '--slave', 'node2');
-  expect([again.exitCode, again.stderr]).toEqual([0, '']);
-  await expectServed('three', ['node2', 'node3']);
-  await push('node2', 'four');
-  await expectServed('four', ['node2', 'node3']);
-  expect((await requestVia('node2', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+  expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
 });

@@ -1,33 +1,46 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import * as lab from '../../lab/lab.ts';
-import { arm, disarm } from './fault-injection.ts';
+// Deploys that are rejected or undone leave the running app as it was. The tests run in order, on one app.
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { arm, cutOffGit, disarm, reconnectGit } from './fault-injection.ts';
+import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
   covey,
   deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
+  NODES,
   type PublishedApp,
   publish,
   record,
   requestVia,
   shortName,
 } from './support.ts';
+import { startTraffic } from './traffic.ts';
 
+const HOST = 'refusals.lab';
+const SAME_MASTER = ['--master', 'node1', '--replica', 'node2'];
+const OTHER_MASTER = ['--master', 'node2', '--replica', 'node1'];
 let app: PublishedApp;
-let other: PublishedApp;
 
 beforeAll(async () => {
   app = await publish('refusals');
-  other = await publish('refusals-other', { compose: composeFile('other.lab') });
-  await Promise.all([app, other].map(({ http }) => destroy(http)));
-  await deploy('node1', app.http, '--master', 'node1');
+  await destroy(app.http);
+  await deploy('node3', app.http, ...SAME_MASTER);
+  await postNote('node3', HOST, 'one');
 });
 afterAll(async () => {
   await disarm('node2');
-  await Promise.all([app, other].map(({ http }) => destroy(http)));
+  await destroy(app.http);
+  await dropSnapshots(app);
 });
+
+/** Checks that the first release serves its data through every node, and that no node has leftovers. */
+async function expectUnchanged(): Promise<void> {
+  expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
+  await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
+}
 
 /** Returns all app records, which a rejected request must not change. */
 const allRecords = () => must('node1', 'consul', 'kv', 'get', '-recurse', 'app/');
@@ -41,8 +54,8 @@ describe('an impossible deploy is rejected and changes nothing', () => {
       /Cannot use node9 as the master: there is no such node/,
     ],
     [
-      'master = slave',
-      () => [app.http, 'master', '--master', 'node1', '--slave', 'node1'],
+      'master = replica',
+      () => [app.http, 'master', '--master', 'node1', '--replica', 'node1'],
       65,
       /node1 cannot be both the master and the slave/,
     ],
@@ -64,71 +77,116 @@ describe('an impossible deploy is rejected and changes nothing', () => {
   ];
   it.each(refusals)('%s', async (_label, args, status, message) => {
     const before = await allRecords();
-    const { exitCode, stderr } = await covey('node2', 'deploy', ...args());
+    const { exitCode, stderr } = await covey('node2', 'app', 'deploy', ...args());
     expect(stderr).toMatch(message);
     expect(exitCode).toBe(status);
     expect(await allRecords()).toBe(before);
   });
 
   it('an address that belongs to another app', async () => {
-    await publish('refusals-other', { compose: composeFile('refusals.lab') });
-    const { exitCode, stderr } = await covey('node2', 'deploy', other.http, 'master', '--master', 'node2');
+    const other = await publish('refusals-other', { compose: composeFile(HOST) });
+    onTestFinished(() => destroy(other.http));
+    const { exitCode, stderr } = await covey(
+      'node2',
+      'app',
+      'deploy',
+      other.http,
+      'master',
+      '--master',
+      'node2',
+    );
     expect(stderr).toMatch(new RegExp(`http://refusals\\.lab belongs to ${shortName(app)}(?![\\w-])`));
     expect(exitCode).not.toBe(0);
     expect(await record(other.name)).toBeUndefined();
     expect(await must('node2', 'ls', '/deploy')).not.toContain(other.name);
   });
 
-  it('a dead node as the master', async () => {
-    await lab.kill('node3');
-    try {
-      await eventually(
-        () => must('node1', 'covey', 'nodes', '--json'),
-        (output) => /"node3"[^}]*"failed"/.test(output),
+  it('a repository that no node can reach', async () => {
+    const containers = () => must('node1', 'docker', 'ps', '--no-trunc', '--format', '{{.ID}}');
+    const before = [await allRecords(), await containers()];
+    onTestFinished(() => reconnectGit());
+    await cutOffGit(app, ...NODES);
+    for (const placement of [SAME_MASTER, OTHER_MASTER]) {
+      const { exitCode, stderr } = await covey(
+        'node3',
+        'app',
+        'deploy',
+        app.http,
+        'master',
+        ...placement,
+        '--wait',
       );
-      const { exitCode, stderr } = await covey('node1', 'deploy', app.http, 'master', '--master', 'node3');
-      expect(stderr).toMatch(/Cannot use node3 as the master: Consul reports the node as "failed"/);
-      expect(exitCode).not.toBe(0);
-      // The other nodes keep serving, and a deploy among them succeeds.
-      expect((await requestVia('node2', { host: 'refusals.lab', path: '/release' })).status).toBe(200);
-      await deploy('node2', app.http, '--master', 'node1');
-    } finally {
-      await lab.start('node3');
-      await eventually(
-        () => must('node3', 'covey', 'health'),
-        () => true,
-        120_000,
-      );
+      expect(exitCode).toBe(69);
+      expect(stderr).toContain('No live node can reach the repository');
+      for (const node of NODES) expect(stderr).toContain(node);
     }
-    const page = await eventually(
-      () => requestVia('node3', { host: 'refusals.lab', path: '/release' }),
-      ({ status }) => status === 200,
-    );
-    expect(page.body).toBe('one\n');
+    expect([await allRecords(), await containers()]).toEqual(before);
+    await expectUnchanged();
   });
 });
 
-describe('an app’s lock', () => {
-  it('rejects a second deploy with the holder’s name, and queues one that has --wait', async () => {
-    const args = [app.http, '--master', 'node1'] as const;
-    const point = await arm('node2', 'begin:build@node1', 'wait');
-    const running = deploy('node2', ...args, '--request-id', 'the-first');
-    await point.reached();
-    const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', '--master', 'node1');
-    expect(stderr).toMatch(/being deployed by node2 .*since .*the-first/);
-    expect(stderr).toMatch(/--wait/);
-    expect(exitCode).not.toBe(0);
-    const waiting = deploy('node3', ...args, '--wait', '--request-id', 'the-second');
-    await eventually(
-      () => must('node1', 'consul', 'kv', 'get', '-recurse', 'queue/'),
-      (line) => line.includes(app.name),
+it('the plan for a master that cannot reach git leaves no directory on any node', async () => {
+  const before = await allRecords();
+  onTestFinished(() => reconnectGit());
+  await cutOffGit(app, 'node3');
+  const { stdout } = await deploy('node3', app.http, '--master', 'node3', '--replica', 'node2', '--plan');
+  expect(stdout).toMatch(/node2 +fetch commit [0-9a-f]{10} from node3/);
+  expect(await allRecords()).toBe(before);
+  await expectUnchanged();
+});
+
+it('a locked app rejects a second deploy with the holder’s name, and queues one that has --wait', async () => {
+  const point = await arm('node2', 'begin:build@node1', 'wait');
+  onTestFinished(point.release);
+  const running = deploy('node2', app.http, ...SAME_MASTER, '--wait', '--request-id', 'the-first');
+  await point.reached(running);
+  const { exitCode, stderr } = await covey('node3', 'app', 'deploy', app.http, 'master', ...SAME_MASTER);
+  expect(stderr).toMatch(/being deployed by node2 .*since .*the-first/);
+  expect(stderr).toMatch(/--wait/);
+  expect(exitCode).not.toBe(0);
+  const waiting = deploy('node3', app.http, ...SAME_MASTER, '--wait', '--request-id', 'the-second');
+  await eventually(
+    () => must('node1', 'consul', 'kv', 'get', '-recurse', 'queue/'),
+    (line) => line.includes(app.name),
+  );
+  await point.release();
+  expect((await waiting).stdout).toMatch(/being deployed by node2/);
+  await running;
+  expect(await record(app.name)).toMatchObject({ deploy_id: 'the-second', previous_deploy_id: 'the-first' });
+});
+
+describe('a release with data is undone without a failed request', () => {
+  const wrongPort = composeFile(HOST).replace('$CONTAINER:8000', '$CONTAINER:8001');
+  const exitsAtOnce = composeFile(HOST).replace(
+    'restart: unless-stopped',
+    'restart: "no"\n    command: "true"',
+  );
+  const IDLE = /did not respond on port 8001 within \d+ s, and is idle/;
+
+  it.each([
+    ['runs but does not respond', wrongPort, SAME_MASTER, IDLE],
+    ['exits immediately with status 0', exitsAtOnce, SAME_MASTER, /exited with status 0/],
+    ['does not respond on the new master of a move', wrongPort, OTHER_MASTER, IDLE],
+  ])('if it %s', async (_, compose, placement, error) => {
+    const before = await record(app.name);
+    await publish('refusals', { compose, release: 'two' });
+    const traffic = startTraffic(HOST, '/release');
+    const { exitCode, stderr } = await covey(
+      'node3',
+      'app',
+      'deploy',
+      app.http,
+      'master',
+      ...placement,
+      '--wait',
     );
-    await point.release();
-    expect((await waiting).stdout).toMatch(/being deployed by node2/);
-    await running;
-    expect(await record(app.name)).toMatchObject({
-      deploy_id: 'the-second',
-      previous_deploy_id: 'the-first',
-    });
+    const { failed, served } = await traffic.end();
+    expect(exitCode).not.toBe(0);
+    expect(stderr).toMatch(error);
+    expect(stderr).toContain('The operation was undone.');
+    expect(failed).toEqual([]);
+    for (const node of NODES) expect(served[node]).toBeGreaterThan(0);
+    expect(await record(app.name)).toEqual(before);
+    await expectUnchanged();
   });
 });

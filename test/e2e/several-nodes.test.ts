@@ -1,14 +1,8 @@
+// A stateless service on several nodes. The tests run in order, on one app.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { Problem } from '../../src/lib/problem.ts';
-import {
-  expectOn,
-  HOST,
-  publishMultiNodeApp,
-  publishOn,
-  releaseDirsByNode,
-  servedReleases,
-} from './multi-node-app.ts';
+import { waitUntilIdle } from './moves.ts';
 import {
   covey,
   deploy,
@@ -17,6 +11,7 @@ import {
   must,
   NODES,
   type PublishedApp,
+  publish,
   record,
   requestVia,
   rootCertificate,
@@ -24,7 +19,81 @@ import {
 } from './support.ts';
 import { startTraffic } from './traffic.ts';
 
+const HOST = 'several.lab';
 let app: PublishedApp;
+
+/** Returns a compose file with one stateless service on these nodes. `extra` adds lines to it. */
+const compose = (nodes: string, extra = '') => `services:
+  web:
+    build: .
+    restart: unless-stopped
+    labels:
+      covey.nodes: "${nodes}"
+    environment:
+      CADDYFILE: |
+        http://${HOST}, https://${HOST} {
+            reverse_proxy http://$CONTAINER:8000
+        }
+    networks: [cluster_default]
+${extra}
+networks:
+  cluster_default:
+    external: true
+`;
+
+/** Returns the service's release directory for each node on which it runs. */
+async function releaseDirsByNode(): Promise<Record<string, string>> {
+  const found: Record<string, string> = {};
+  for (const node of NODES) {
+    const format = '{{.Names}} {{.Label "com.docker.compose.project.working_dir"}}';
+    const listed = await must(node, 'docker', 'ps', '--format', format);
+    const line = listed.split('\n').find((each) => each.startsWith(`${app.project}-web-1 `));
+    if (line !== undefined) found[node] = line.split(' ')[1] ?? '';
+  }
+  return found;
+}
+
+/** Waits until exactly these nodes run the release in the app's record. */
+async function expectOn(nodes: readonly string[]): Promise<void> {
+  const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
+  const expected = Object.fromEntries(nodes.map((node) => [node, directory]));
+  await eventually(
+    () => releaseDirsByNode(),
+    (found) => JSON.stringify(found) === JSON.stringify(expected),
+    120_000,
+  );
+}
+
+/** Sends several requests through each node and returns the distinct responses. */
+async function servedReleases(ca?: string): Promise<string[]> {
+  const found = new Set<string>();
+  for (const node of NODES) {
+    for (let count = 0; count < 6; count += 1) {
+      const { status, body } = await requestVia(node, { host: HOST, path: '/release', ...(ca && { ca }) });
+      found.add(`${status} ${body.trim()}`);
+    }
+  }
+  return [...found];
+}
+
+/**
+ * Publishes a commit with `nodes` as its `covey.nodes` label. `extra` adds lines to the service.
+ */
+const publishOn = (nodes: string, release: string, extra?: string): Promise<PublishedApp> =>
+  publish('several', { compose: compose(nodes, extra), release });
+
+/** Deploys with --wait, because a node may still hold the lock to catch up with the last release. */
+const attemptDeploy = (master: string) =>
+  covey('node2', 'app', 'deploy', app.http, 'master', '--master', master, '--wait');
+
+/** Deploys while clients send requests through every node, and checks that none fails. */
+async function deployUnderTraffic(master: string) {
+  const traffic = startTraffic(HOST, '/release');
+  const result = await attemptDeploy(master);
+  const { failed, served } = await traffic.end();
+  expect(failed).toEqual([]);
+  return { ...result, served };
+}
 
 /** Returns the ID of the image that the service runs on a node. */
 async function imageOn(node: string): Promise<string> {
@@ -36,9 +105,19 @@ async function hasImage(node: string, id: string): Promise<boolean> {
 }
 
 beforeAll(async () => {
-  app = await publishMultiNodeApp();
+  // Wait for the shared root CA. Until then, a new machine issues certificates under its own root.
+  await eventually(
+    () => Promise.all(NODES.map(rootCertificate)),
+    (roots) => new Set(roots).size === 1,
+  );
+  app = await publishOn('all', 'one');
+  await destroy(app.http);
 });
-afterAll(() => destroy(app.http));
+afterAll(async () => {
+  await lab.start('node3');
+  await waitUntilIdle([app]);
+  await destroy(app.http);
+});
 
 describe('a service with `covey.nodes: all`', () => {
   it('runs on every node and is served through each', async () => {
@@ -47,7 +126,7 @@ describe('a service with `covey.nodes: all`', () => {
       master: 'node1',
       balanced: { nodes: ['node1', 'node2', 'node3'], services: ['web'], hosts: [HOST] },
     });
-    await expectOn(app, NODES);
+    await expectOn(NODES);
     expect(await servedReleases()).toEqual(['200 one']);
     const ca = await rootCertificate('node1');
     await eventually(
@@ -79,10 +158,10 @@ describe('a service with `covey.nodes: all`', () => {
     });
     const metrics = await must('node3', 'curl', '--silent', 'http://127.0.0.1:7702/metrics');
     expect(metrics).toContain(`covey_service_running{app="${app.name}",service="web"} 0`);
-    const one = await covey('node1', 'app', app.name);
+    const one = await covey('node1', 'app', 'show', app.name);
     expect(one.exitCode).toBe(1);
     expect(one.stdout).toMatch(/^node3 +web +down: web is exited$/m);
-    expect((await covey('node2', 'apps')).stdout).toContain('node1, node2, node3 (down)');
+    expect((await covey('node2', 'app', 'list')).stdout).toContain('node1, node2, node3 (down)');
     await must('node3', 'docker', 'start', web);
     await eventually(readStatus, ({ states, wrong }) => states.includes('node3: up') && wrong.length === 0);
   });
@@ -111,7 +190,7 @@ describe('a service with `covey.nodes: all`', () => {
   });
 
   it('stays on a drained node, and the drain plan mentions it', async () => {
-    const { stdout, exitCode } = await covey('node1', 'drain', 'node3', '--plan');
+    const { stdout, exitCode } = await covey('node1', 'node', 'drain', 'node3', '--plan');
     expect(exitCode).toBe(0);
     expect(stdout).toMatch(
       new RegExp(`^node3 runs services with the \`covey.nodes\` label for: .*${app.name}`, 'm'),
@@ -121,18 +200,43 @@ describe('a service with `covey.nodes: all`', () => {
   it('is updated node by node without a failed request', async () => {
     await publishOn('all', 'two');
     const before = await Promise.all(NODES.map(imageOn));
-    const traffic = startTraffic(HOST, '/release');
-    await deploy('node2', app.http, '--master', 'node1');
-    const { failed, served } = await traffic.end();
-    expect(failed).toEqual([]);
+    const { exitCode, stderr, served } = await deployUnderTraffic('node1');
+    expect(exitCode, stderr).toBe(0);
     for (const node of NODES) expect(served[node]).toBeGreaterThan(10);
-    await expectOn(app, NODES);
+    await expectOn(NODES);
     expect(await servedReleases()).toEqual(['200 two']);
     // Every node retains the previous image, so a rollback works even after another node is lost.
     const hasPreviousImage = await Promise.all(
       NODES.map((node, index) => hasImage(node, before[index] ?? '')),
     );
     expect(hasPreviousImage).toEqual([true, true, true]);
+  });
+
+  it('keeps the old release on every node if the new one does not start', async () => {
+    await publishOn('all', 'broken', '    command: "false"');
+    const { exitCode, stderr } = await deployUnderTraffic('node1');
+    expect(exitCode).not.toBe(0);
+    expect(stderr).toContain('The operation was undone.');
+    await expectOn(NODES);
+    expect(await servedReleases()).toEqual(['200 two']);
+  });
+
+  it('is served by the other nodes if the master’s container is missing, and a deploy recreates it', async () => {
+    await must('node1', 'docker', 'rm', '-f', `${app.project}-web-1`);
+    await eventually(
+      () => servedReleases(),
+      (found) => `${found}` === '200 two',
+    );
+    await publishOn('all', 'three');
+    expect(await deployUnderTraffic('node1')).toMatchObject({ exitCode: 0 });
+    await expectOn(NODES);
+    expect(await servedReleases()).toEqual(['200 three']);
+  });
+
+  it('runs from the recorded release directory on the other nodes after a redeploy of the same commit', async () => {
+    expect(await attemptDeploy('node1')).toMatchObject({ exitCode: 0 });
+    const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
+    expect(await releaseDirsByNode()).toMatchObject({ node2: directory, node3: directory });
   });
 });
 
@@ -157,7 +261,7 @@ describe('a lost node', () => {
       () => must('node1', 'consul', 'members'),
       (members) => /^node3 .* failed /m.test(members),
     );
-    const { stdout } = await deploy('node1', app.http, '--master', 'node2');
+    const { stdout } = await deploy('node1', app.http, '--master', 'node2', '--wait');
     expect(stdout).toContain('node3 is skipped for now');
     expect((await record(app.name))?.balanced).toMatchObject({ nodes: ['node2', 'node1', 'node3'] });
     await expect(requestVia('node1', { host: HOST, path: '/release' })).resolves.toMatchObject({
@@ -167,7 +271,7 @@ describe('a lost node', () => {
 
   it('runs the current release when it returns', async () => {
     await lab.start('node3');
-    await expectOn(app, NODES);
+    await expectOn(NODES);
     await eventually(
       () => servedReleases(),
       (found) => `${found}` === '200 four',
@@ -175,10 +279,24 @@ describe('a lost node', () => {
   });
 });
 
-describe('destroying an app on several nodes', () => {
-  it('removes its containers and directories from every node', async () => {
-    await destroy(app.http);
-    expect(await releaseDirsByNode(app)).toEqual({});
-    for (const node of NODES) expect(await must(node, 'ls', '/deploy')).not.toContain(app.name);
-  });
+it('a deploy changes the master and leaves a node that is no longer listed, without a failed request', async () => {
+  await publishOn('node1,node2', 'five');
+  expect(await deployUnderTraffic('node1')).toMatchObject({ exitCode: 0 });
+  await expectOn(['node1', 'node2']);
+  expect(await servedReleases()).toEqual(['200 five']);
+  expect(await must('node3', 'ls', '/deploy')).not.toContain(app.name);
+});
+
+it('a deploy is rejected if `covey.nodes` lists an unknown node', async () => {
+  await publishOn('node1,node9', 'none');
+  const { exitCode, stderr } = await attemptDeploy('node1');
+  expect(exitCode).not.toBe(0);
+  expect(stderr).toContain('The label `covey.nodes` lists nodes that are not in the cluster: node9.');
+  await expectOn(['node1', 'node2']);
+});
+
+it('destroying the app removes its containers and directories from every node', async () => {
+  await destroy(app.http);
+  expect(await releaseDirsByNode()).toEqual({});
+  for (const node of NODES) expect(await must(node, 'ls', '/deploy')).not.toContain(app.name);
 });

@@ -1,20 +1,28 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+// Start-first deploys and rollbacks of an app from `covey app deploy`. The tests run in order, on one app.
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { crashCoordinator } from './coordinator.ts';
+import { disarm } from './fault-injection.ts';
+import { waitUntilIdle } from './moves.ts';
 import {
   covey,
   deploy,
   destroy,
   dropSnapshots,
+  eventually,
   must,
   NODES,
   type PublishedApp,
   publish,
+  record,
   requestVia,
+  runOn,
 } from './support.ts';
 import { startTraffic } from './traffic.ts';
 
-const REPO = 'beside-data';
+const REPO = 'start-first';
 const HOST = `${REPO}.lab`;
-const PLACEMENT = ['--master', 'node1', '--slave', 'node2'];
+const PLACEMENT = ['--master', 'node1', '--replica', 'node2'];
+const CHANGED_DB = { db: '    environment: { CHANGED: "1" }' };
 let app: PublishedApp;
 
 /** The service with data. It counts its connections in a file. `$` is doubled for compose. */
@@ -103,19 +111,34 @@ async function expectRelease(name: string): Promise<void> {
 /** Returns the number of requests to the `db` service, including this one. */
 const count = async () => Number((await requestVia('node2', { host: HOST, path: '/count' })).body);
 
+/** Sends requests that need both services through every node, at most until the test ends. */
+function startRequests() {
+  const traffic = startTraffic(HOST, '/count');
+  onTestFinished(async () => void (await traffic.end()));
+  return traffic;
+}
+
 beforeAll(async () => {
   app = await publishRelease('one');
   await destroy(app.http);
   await dropSnapshots(app);
   await deploy('node3', app.http, ...PLACEMENT);
 });
-afterAll(() => destroy(app.http));
+afterAll(async () => {
+  for (const node of NODES) {
+    await disarm(node);
+    await must(node, 'docker', 'start', 'covey-peer');
+  }
+  await waitUntilIdle([app]);
+  await destroy(app.http);
+  await dropSnapshots(app);
+});
 
 it('a start-first deploy replaces only the stateless service, and no request is held or fails', async () => {
   const [web, db] = [await onlyContainer('web'), await onlyContainer('db')];
   const before = await count();
   await publishRelease('two');
-  const traffic = startTraffic(HOST, '/count');
+  const traffic = startRequests();
   const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose');
   expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('start the new containers of web alongside the old ones');
@@ -129,9 +152,9 @@ it('a start-first deploy replaces only the stateless service, and no request is 
 it('a start-first deploy that fails leaves the old containers running and loses no write', async () => {
   const [web, db] = [await onlyContainer('web'), await onlyContainer('db')];
   await publishRelease('broken', { web: '    command: "false"' });
-  const traffic = startTraffic(HOST, '/count');
+  const traffic = startRequests();
   const before = await count();
-  const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACEMENT);
+  const { exitCode, stderr } = await covey('node3', 'app', 'deploy', app.http, 'master', ...PLACEMENT);
   const after = await count();
   expect((await traffic.end()).failed).toEqual([]);
   expect(exitCode).not.toBe(0);
@@ -140,9 +163,14 @@ it('a start-first deploy that fails leaves the old containers running and loses 
   expect(after).toBeGreaterThan(before);
 });
 
+it('a rollback changes nothing without confirmation', async () => {
+  expect((await covey('node3', 'rollback', app.name)).stderr).toMatch(/Cannot ask for confirmation/);
+  await expectRelease('two');
+});
+
 it('a code-only rollback also starts the new containers first and leaves the database running', async () => {
   const db = await onlyContainer('db');
-  const traffic = startTraffic(HOST, '/count');
+  const traffic = startRequests();
   const rollback = await covey('node2', 'rollback', app.name, '--code-only', '--yes', '--verbose');
   expect(`${rollback.exitCode} ${rollback.stderr}`).toMatch(/^0 /);
   expect(rollback.stdout).toContain('start the new containers of web alongside the old ones');
@@ -164,8 +192,8 @@ it('a rollback with data holds requests and restores the data of the target rele
 it('a deploy that changes a service with data holds requests and replaces that service', async () => {
   const db = await onlyContainer('db');
   const before = await count();
-  await publishRelease('three', { db: '    environment: { CHANGED: "1" }' });
-  const traffic = startTraffic(HOST, '/count');
+  await publishRelease('three', CHANGED_DB);
+  const traffic = startRequests();
   const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose');
   expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('hold new requests');
@@ -173,4 +201,45 @@ it('a deploy that changes a service with data holds requests and replaces that s
   await expectRelease('three');
   expect(await onlyContainer('db')).not.toBe(db);
   expect(await count()).toBeGreaterThan(before);
+});
+
+describe('if the coordinator of a start-first deploy dies, no request fails and', () => {
+  async function killCoordinatorAt(node: 'node1' | 'node2', point: string): Promise<void> {
+    const traffic = startRequests();
+    const command = ['app', 'deploy', app.http, 'master', ...PLACEMENT, '--wait'];
+    await crashCoordinator({ node, point, command, of: app });
+    expect((await traffic.end()).failed).toEqual([]);
+  }
+
+  it('the previous release keeps running before the commit', async () => {
+    const web = await onlyContainer('web');
+    await publishRelease('four', CHANGED_DB);
+    await killCoordinatorAt('node2', 'begin:commit@node2');
+    await expectRelease('three');
+    expect(await onlyContainer('web')).toBe(web);
+  });
+
+  it('the previous release is still retired after the commit, on the coordinator’s own node', async () => {
+    const web = await onlyContainer('web');
+    await killCoordinatorAt('node1', 'begin:retire@node1');
+    await expectRelease('four');
+    expect(await onlyContainer('web')).not.toBe(web);
+  });
+});
+
+it('a container recreated manually with compose gets the name that the routes use', async () => {
+  const before = await onlyContainer('web');
+  const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
+  const script = 'cd "$1"; docker compose --project-name "$2" up --detach --force-recreate --no-deps web';
+  await must('node1', 'env', 'CONTAINER=$CONTAINER', 'sh', '-ec', script, 'sh', directory, app.project);
+  await eventually(
+    () => expectRelease('four').then(() => onlyContainer('web')),
+    (now) => now !== before,
+  );
+});
+
+it('destroying the app removes the releases and the images that were retained for rollbacks', async () => {
+  await destroy(app.http);
+  expect(await must('node1', 'docker', 'images', '--quiet', `covey-kept/${app.project}`)).toBe('');
+  expect((await runOn('node1', ['consul', 'kv', 'get', `covey/releases/${app.name}`])).exitCode).not.toBe(0);
 });
