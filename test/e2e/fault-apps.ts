@@ -1,6 +1,6 @@
 import { projectOf } from '../../src/app/identity.ts';
 import type { Roles } from './placement.ts';
-import { composeFile, deploy, destroy, must, type PublishedApp, publish } from './support.ts';
+import { composeFile, deploy, destroy, dropSnapshots, must, type PublishedApp, publish } from './support.ts';
 import { removeApp } from './up/laptop.ts';
 
 /** An app of the fault matrix, which has just been deployed on node1 with the slave node2. */
@@ -19,13 +19,26 @@ export async function deployFaultApp(repo: string): Promise<FaultApp> {
   const host = `${repo}.lab`;
   const app = await publish(repo, { compose: composeFile(host), files: { 'update.sh': 'exit 0\n' } });
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2', '--wait');
   return {
     app,
     host,
     containers: 1,
-    move: ({ next, old }) => ['deploy', app.http, 'master', '--master', next, '--slave', old, '--update'],
-    remove: () => destroy(app.http),
+    move: ({ next, old }) => [
+      'app',
+      'deploy',
+      app.http,
+      'master',
+      '--master',
+      next,
+      '--replica',
+      old,
+      '--update',
+    ],
+    remove: async () => {
+      await destroy(app.http);
+      await dropSnapshots(app);
+    },
   };
 }
 
@@ -53,7 +66,7 @@ export async function upFaultApp(name: string): Promise<FaultApp> {
   const published = await publish(name, { compose: WEB_AND_STORE });
   await removeApp(name);
   const settings = ['--name', name, '--branch', 'master', '--domain', `${host}=web:8000`];
-  const placement = ['--master', 'node1', '--slave', 'node2'];
+  const placement = ['--master', 'node1', '--replica', 'node2'];
   await must('node3', 'covey', 'up', published.http, ...settings, ...placement, '--yes', '--wait');
   return {
     app: { ...published, name, project: projectOf(name) },

@@ -239,7 +239,7 @@ export async function movingApp({ app, host, containers, move, remove }: FaultAp
     master = current?.master as NodeName;
     const { old, next } = rolesNow();
     if (current?.slave !== next)
-      await must('node3', 'covey', 'move', app.name, '--to', old, '--slave', next, '--wait');
+      await must('node3', 'covey', 'move', app.name, '--to', old, '--replica', next, '--wait');
     console.log(
       `${app.name} has failed over to ${master}. Only a snapshot has ${replaced.length} of its notes.`,
     );

@@ -14,11 +14,11 @@ async function runCovey(node: string, ...args: string[]): Promise<string> {
 
 /** Expects that a node reports a record conflict at once, then restores the cached records to Consul. */
 async function restoreRecords(app: PublishedApp, { third }: Roles): Promise<void> {
-  expect(await covey(third, 'records')).toMatchObject({
+  expect(await covey(third, 'cluster', 'records')).toMatchObject({
     exitCode: 1,
     stdout: expect.stringContaining(app.name),
   });
-  await runCovey(third, 'records', 'restore', '--yes');
+  await runCovey(third, 'cluster', 'records', 'restore', '--yes');
   await eventually(
     () => record(app.name),
     (found) => found !== undefined,
@@ -26,7 +26,7 @@ async function restoreRecords(app: PublishedApp, { third }: Roles): Promise<void
 }
 
 const swap = (app: PublishedApp, { old, next, third }: Roles) =>
-  runCovey(third, 'deploy', app.http, 'master', '--master', next, '--slave', old, '--wait');
+  runCovey(third, 'app', 'deploy', app.http, 'master', '--master', next, '--replica', old, '--wait');
 
 /**
  * Incidents that users or the environment cause for a running app, each followed by the recovery
@@ -53,7 +53,16 @@ export const SITUATIONS = {
       .split('\n')
       .filter((name) => name.startsWith(`${app.project}_data@`))
       .toSorted();
-    await runCovey(third, 'restore', app.name, '--snapshot', `${snapshots.at(-1)}`, '--yes', '--wait');
+    await runCovey(
+      third,
+      'snapshot',
+      'restore',
+      app.name,
+      '--snapshot',
+      `${snapshots.at(-1)}`,
+      '--yes',
+      '--wait',
+    );
   },
   'a container creates a subvolume': async (app, roles) => {
     const inner = `volumes/${app.project}_data/inner`;

@@ -60,10 +60,10 @@ export async function setUpAcceptanceApp(repo: string, project: Project, command
       : { ...published, host };
   const remove = () => (command === 'up' ? removeApp(repo) : destroy(app.http));
   const deployArguments = ({ master, slave }: Placement): string[] => {
-    const nodes = ['--master', master, ...(slave ? ['--slave', slave] : [])];
-    if (command === 'deploy') return ['deploy', app.http, 'master', ...nodes, '--wait'];
+    const nodes = ['--master', master, ...(slave ? ['--replica', slave] : [])];
+    if (command === 'deploy') return ['app', 'deploy', app.http, 'master', ...nodes, '--wait'];
     const source = [app.http, '--branch', 'master', '--name', repo, '--domain', `${host}=web:8000`];
-    return ['up', ...source, ...nodes, ...(slave ? [] : ['--no-slave']), '--yes', '--wait'];
+    return ['up', ...source, ...nodes, ...(slave ? [] : ['--no-replica']), '--yes', '--wait'];
   };
   await clearConditions();
   await remove();

@@ -173,12 +173,12 @@ async function expectSchedules(
 }
 
 async function expectNoSchedules({ name }: PublishedApp): Promise<void> {
-  const { exitCode, stdout } = await covey('node1', 'volumes', '--retention', '--json');
+  const { exitCode, stdout } = await covey('node1', 'volume', 'list', '--retention', '--json');
   expect([exitCode, stdout.includes(name)]).toEqual([0, false]);
 }
 
 async function volumeRows(app: AcceptanceApp, ...options: string[]): Promise<Record<string, unknown>[]> {
-  const { stdout } = await covey('node1', 'volumes', app.name, ...options, '--json');
+  const { stdout } = await covey('node1', 'volume', 'list', app.name, ...options, '--json');
   const { volumes, retention } = JSON.parse(stdout) as Record<string, Record<string, unknown>[]>;
   return (options.length > 0 ? retention : volumes) ?? [];
 }

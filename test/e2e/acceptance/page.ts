@@ -4,8 +4,8 @@ import { CONDITIONS, type Condition, OUTCOMES, PROJECTS, type Project, TABLE, TR
 const intro = `# Acceptance matrix
 
 This page lists the expected outcome of each app transition, with and without failures. Each cell is an end-to-end test
-on a three-node cluster. \`test/full/acceptance.test.ts\` runs all cells with \`covey up\`, and \`test/e2e/acceptance\`
-runs the cells that are marked with an asterisk with \`covey app deploy\`. \`npm run test:exhaustive\` includes both.
+on a three-node cluster. \`npm run test:faults -- --of acceptance\` runs all cells with \`covey up\`, and the cells that are
+marked with an asterisk also with \`covey app deploy\`.
 
 After each cell, the test checks the following on all three nodes:
 
