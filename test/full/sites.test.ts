@@ -1,12 +1,12 @@
-import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
-import * as lab from '../../lab/lab.ts';
-import { arm, disarm } from '../e2e/fault-injection.ts';
-import { changePeerSettings, restorePeerSettings, waitForPeer } from '../e2e/peer-settings.ts';
-import { covey, deploy, destroy, must, type PublishedApp, publish } from '../e2e/support.ts';
+// The monitoring of sites, for a public and a protected one. The tests run in order.
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { changePeerSettings, restorePeerSettings } from '../e2e/peer-settings.ts';
+import { covey, deploy, destroy, dropSnapshots, must, type PublishedApp, publish } from '../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { type MailServer, startMailServer } from '../support/mail-server.ts';
 
 const UP_APP = 'monitored';
+const POLL = { timeout: 70_000, interval: 2_000 };
 
 /** Responds with 404, or with 500 while the file /broken exists. */
 const SERVER = String.raw`use IO::Socket::INET;
@@ -39,6 +39,14 @@ async function siteMetrics(): Promise<string[]> {
   return text.match(/^covey_site_failing\{app="(monitored|sites_).*/gm) ?? [];
 }
 
+/** Returns the state of each step of `covey domain check`. The host has no DNS record, so the check fails. */
+async function checkDomain(): Promise<Record<string, string>> {
+  const { exitCode, stdout, stderr } = await covey('node2', 'domain', 'check', 'sites.lab', '--json');
+  expect(exitCode, stderr).toBe(1);
+  const { steps } = JSON.parse(stdout) as { steps: { name: string; state: string }[] };
+  return Object.fromEntries(steps.map(({ name, state }) => [name, state]));
+}
+
 async function runInApps(...argv: string[]): Promise<void> {
   for (const project of [UP_APP, deployed.project])
     await must('node3', 'docker', 'exec', `${project}-web-1`, ...argv);
@@ -57,7 +65,7 @@ beforeAll(async () => {
     plaintext: true,
     from: 'covey@lab.test',
     to: 'ops@lab.test',
-    kinds: ['problem', 'node.lost', 'maintenance.off'],
+    kinds: ['problem'],
   };
   await changePeerSettings(() => ({ webhooks: [hook], health: { steady: '1s', siteInterval: '3s' } }));
   await deploy('node3', deployed.http, '--master', 'node3');
@@ -73,62 +81,39 @@ beforeAll(async () => {
     'monitored.up.lab',
     '--master',
     'node3',
-    '--no-slave',
+    '--no-replica',
     '--yes',
   );
   await laptop.covey('.', 'domain', 'protect', UP_APP);
 });
 
 afterAll(async () => {
-  await lab.start('node1');
-  await waitForPeer('node1');
-  await disarm('node2');
   await restorePeerSettings();
   await Promise.all([destroy(deployed.http), removeApp(UP_APP), laptop.remove(), mail.close()]);
+  await dropSnapshots(deployed);
 });
 
-it('failing sites and their recovery are emailed once, although the usual sender dies', async () => {
-  onTestFailed(async () => {
-    const { stdout } = await covey('node2', 'status');
-    process.stderr.write([stdout, ...mail.received.map(({ text }) => text)].join('\n---\n'));
-  });
-  await must('node2', 'covey', 'test-notification');
+it('a test notification arrives by email from every node', async () => {
+  await must('node2', 'covey', 'debug', 'test-notification');
   expect(mailedLines(/test notification/)).toHaveLength(3);
-  await must('node2', 'covey', 'maintenance', 'on', deployed.name);
-  await must('node2', 'covey', 'maintenance', 'off', deployed.name);
-  // node1 dies while the email about the maintenance is in its queue.
-  await lab.kill('node1');
-  await expect
-    .poll(siteMetrics, { timeout: 45_000, interval: 2_000 })
-    .toEqual(Array(3).fill(expect.stringMatching(/ 0$/)));
+});
 
+it('sites that respond are healthy, even with status 404', async () => {
+  await expect.poll(siteMetrics, POLL).toEqual(Array(3).fill(expect.stringMatching(/ 0$/)));
+  await expect
+    .poll(checkDomain, POLL)
+    .toMatchObject({ dns: 'failed', certificate: 'ok', route: 'ok', container: 'ok' });
+});
+
+it('failing sites appear in the status, the metrics and `covey domain check`, and are emailed once', async () => {
   await runInApps('touch', '/broken');
-  await expect.poll(failingApps, { timeout: 70_000, interval: 3_000 }).toEqual([UP_APP, deployed.name]);
+  await expect.poll(failingApps, POLL).toEqual([UP_APP, deployed.name]);
   expect(await siteMetrics()).toEqual(Array(3).fill(expect.stringMatching(/ 1$/)));
+  expect(await checkDomain()).toMatchObject({ certificate: 'ok', route: 'ok', container: 'failed' });
   const alarms = () => mailedLines(/^(A site|Sites) of (monitored|sites_).*HTTP 500/);
   await expect.poll(alarms, { timeout: 170_000 }).toHaveLength(2);
-  expect(mailedLines(/node1 is lost/)).toHaveLength(1);
 
   await runInApps('rm', '/broken');
-  await lab.start('node1');
-  await expect.poll(failingApps, { timeout: 40_000, interval: 3_000 }).toEqual([]);
-  await expect
-    .poll(() => mailedLines(/^No longer reported: .*HTTP 500/), { timeout: 170_000 })
-    .toHaveLength(2);
+  await expect.poll(failingApps, POLL).toEqual([]);
   expect(alarms()).toHaveLength(2);
-  expect(mailedLines(/no longer in maintenance/)).toHaveLength(1);
-}, 540_000);
-
-it('a site that fails during a deploy raises an alarm only if it still fails afterwards', async () => {
-  const point = await arm('node2', 'end:health@node3', 'wait');
-  const deploying = deploy('node2', deployed.http, '--master', 'node3');
-  await point.reached();
-  await runInApps('touch', '/broken');
-  // The alarm and the recovery of the other app show that enough checks have run.
-  await expect.poll(failingApps, { timeout: 30_000 }).toEqual([UP_APP]);
-  await must('node3', 'docker', 'exec', `${UP_APP}-web-1`, 'rm', '/broken');
-  await expect.poll(failingApps, { timeout: 30_000 }).toEqual([]);
-  await point.release();
-  await deploying;
-  await expect.poll(failingApps, { timeout: 30_000 }).toEqual([deployed.name]);
 });

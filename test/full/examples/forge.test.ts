@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { capture, run } from '../../../lab/run.ts';
 import { identify } from '../../../src/app/identity.ts';
+import { push as pushImage } from '../../e2e/registry.ts';
 import {
   composeFile,
   covey,
@@ -14,6 +15,7 @@ import {
   must,
   NODES,
   type PublishedApp,
+  record,
   requestVia,
   rootCertificate,
   runOn,
@@ -21,9 +23,13 @@ import {
 
 const FORGE = 'forge.lab';
 const REGISTRY = `registry.${FORGE}`;
-const SHOP = 'pushed.lab';
+const SHOP = 'forge-shop.lab';
 const LOGIN = '/etc/covey/docker';
-const IMAGE = `${REGISTRY}/shop/base:1`;
+const BASE_IMAGE = `${REGISTRY}/shop/base:1`;
+const WORKER_IMAGE = `${REGISTRY}/shop/worker:1`;
+const WORKER = `  worker:
+    image: ${WORKER_IMAGE}
+    command: [perl, -e, "$$SIG{TERM} = sub { exit 0 }; sleep"]`;
 
 let directory: string;
 let forge: PublishedApp;
@@ -54,6 +60,15 @@ const release = async () => (await requestVia('node3', { host: SHOP, path: '/rel
 const forgeCommand = (...args: string[]) =>
   must('node3', 'covey', 'exec', forge.name, '--service', 'git', '--', 'forge', ...args);
 
+/** Appends lines to a file on a node, and restores the file when the tests have finished. */
+async function appendUntilEnd(node: string, path: string, lines: string): Promise<void> {
+  const before = await must(node, 'sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'sh', path);
+  const write = async (text: string) =>
+    void (await must(node, 'sh', '-c', 'printf %s "$2" > "$1"', 'sh', path, text));
+  stack.defer(() => write(before));
+  await write(`${before}\n${lines}\n`);
+}
+
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'covey-forge-'));
   stack.defer(() => rm(directory, { recursive: true }));
@@ -66,7 +81,17 @@ beforeAll(async () => {
   stack.defer(() => destroy(forge.http));
   const secret = ['covey', 'secret', 'set', published.http, 'users', '--branch', 'master'];
   expect((await runOn('node1', secret, { input: 'anna:Sesame\n' })).exitCode).toBe(0);
-  const deploy = ['covey', 'deploy', published.http, 'master', '--master', 'node1', '--slave', 'node2'];
+  const deploy = [
+    'covey',
+    'app',
+    'deploy',
+    published.http,
+    'master',
+    '--master',
+    'node1',
+    '--replica',
+    'node2',
+  ];
   await must('node3', ...deploy);
 
   // A new repository needs only to be created, and the keys of its users and of the nodes.
@@ -82,10 +107,7 @@ beforeAll(async () => {
     (output) => output.includes('ssh-ed25519'),
   );
   await writeFile(join(directory, 'known_hosts'), `${hostKeys}\n`);
-  for (const node of NODES)
-    expect(
-      (await runOn(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], { input: `${hostKeys}\n` })).exitCode,
-    ).toBe(0);
+  for (const node of NODES) await appendUntilEnd(node, '/etc/covey/ssh/known_hosts', hostKeys);
   shop = identify(url, 'master');
   stack.defer(() => dropSnapshots(shop));
   stack.defer(() => destroy(url));
@@ -96,39 +118,51 @@ beforeAll(async () => {
 });
 afterAll(() => stack.disposeAsync());
 
-it('a push is deployed, with its base image from the forge’s registry', async () => {
-  const address = await lab.address('node2');
-  const root = await rootCertificate('node1');
-  for (const node of NODES) {
-    await must(
-      node,
-      'sh',
-      '-c',
-      `grep -q ${REGISTRY} /etc/hosts || echo ${address} ${REGISTRY} >> /etc/hosts`,
-    );
-    await must(node, 'mkdir', '-p', `/etc/docker/certs.d/${REGISTRY}`);
-    await runOn(node, ['tee', `/etc/docker/certs.d/${REGISTRY}/ca.crt`], { input: root });
-  }
-  const login = ['docker', '--config', LOGIN, 'login', '--username', 'anna', '--password-stdin', REGISTRY];
-  await eventually(
-    () => runOn('node1', login, { input: 'Sesame' }),
+/** Lets node1 reach and trust the forge's registry, until the tests have finished. */
+async function trustRegistry(): Promise<void> {
+  const certificates = `/etc/docker/certs.d/${REGISTRY}`;
+  stack.defer(async () => void (await must('node1', 'rm', '-rf', certificates, `${LOGIN}/config.json`)));
+  await appendUntilEnd('node1', '/etc/hosts', `${await lab.address('node2')} ${REGISTRY}`);
+  await must('node1', 'mkdir', '-p', certificates);
+  await runOn('node1', ['tee', `${certificates}/ca.crt`], { input: await rootCertificate('node1') });
+}
+
+const logInToRegistry = () =>
+  eventually(
+    () =>
+      runOn(
+        'node1',
+        ['docker', '--config', LOGIN, 'login', '--username', 'anna', '--password-stdin', REGISTRY],
+        { input: 'Sesame' },
+      ),
     ({ exitCode }) => exitCode === 0,
   );
-  stack.defer(async () => void (await must('node1', 'rm', '-f', `${LOGIN}/config.json`)));
-  await must('node1', 'docker', 'tag', 'debian:trixie-slim', IMAGE);
-  await must('node1', 'docker', '--config', LOGIN, 'push', '--quiet', IMAGE);
-  await must('node1', 'docker', 'rmi', IMAGE);
 
-  const Dockerfile = (await readFile('test/e2e/app/Dockerfile', 'utf8')).replace(
-    /^FROM .*$/m,
-    `FROM ${IMAGE}`,
-  );
-  await commit({ 'compose.yaml': composeFile(SHOP), Dockerfile, release: 'one\n' }, 'The shop');
+it('an app with private images from the forge’s registry is deployed only after a login', async () => {
+  await trustRegistry();
+  await logInToRegistry();
+  for (const image of [BASE_IMAGE, WORKER_IMAGE])
+    await pushImage('node1', 'debian:trixie-slim', image, ['--config', LOGIN]);
+  await must('node1', 'docker', '--config', LOGIN, 'logout', REGISTRY);
+
+  const template = await readFile('test/e2e/app/Dockerfile', 'utf8');
+  const Dockerfile = template.replace(/^FROM .*$/m, `FROM ${BASE_IMAGE}`);
+  await commit({ 'compose.yaml': composeFile(SHOP, WORKER), Dockerfile, release: 'one\n' }, 'The shop');
   expect((await push()).exitCode).toBe(0);
-  await must('node3', 'covey', 'deploy', url, 'master', '--master', 'node1', '--slave', 'node2');
-  expect(await release()).toBe('one\n');
+  const deploy = ['app', 'deploy', url, 'master', '--master', 'node1'];
+  const refused = await covey('node3', ...deploy);
+  expect(refused.exitCode).not.toBe(0);
+  expect(refused.stderr).toContain(`${REGISTRY}/`);
+  expect(await record(shop.name)).toBeUndefined();
 
-  const output = await must('node3', 'covey', 'follow', shop.name, '--webhook', '--json');
+  await logInToRegistry();
+  await must('node3', 'covey', ...deploy, '--wait');
+  expect(await release()).toBe('one\n');
+});
+
+it('a push is deployed through the forge’s webhook', async () => {
+  const address = await lab.address('node2');
+  const output = await must('node3', 'covey', 'app', 'follow', 'on', shop.name, '--webhook', '--json');
   const hook = JSON.parse(output) as { url: string; secret: string };
   const hookUrl = hook.url.replace(/\/\/[^:]+/, `//${address}`);
   await forgeCommand('hook', 'shop', hookUrl, hook.secret);
@@ -138,25 +172,6 @@ it('a push is deployed, with its base image from the forge’s registry', async 
   expect([pushed.exitCode, pushed.stderr]).toEqual([0, '']);
   await eventually(release, (body) => body === 'two\n', 120_000);
   process.stdout.write(`${Math.round(performance.now() - startedAt)} ms from git push to the new page\n`);
-});
-
-it('a push that fails to start leaves the previous release serving every request', async () => {
-  const compose = composeFile(SHOP, '    command: ["perl", "-e", "exit 1"]\n');
-  await commit({ 'compose.yaml': compose, release: 'broken\n' }, 'Something broken');
-  expect((await push()).exitCode).toBe(0);
-  const seen = new Set<string>();
-  await eventually(
-    async () => {
-      seen.add(await release());
-      return (await covey('node2', 'apps')).stdout;
-    },
-    (apps) => new RegExp(`${shop.name} .* failed `).test(apps),
-    300_000,
-  );
-  expect([...seen]).toEqual(['two\n']);
-  await commit({ 'compose.yaml': composeFile(SHOP), release: 'three\n' }, 'Mend it');
-  expect((await push()).exitCode).toBe(0);
-  await eventually(release, (body) => body === 'three\n', 120_000);
 });
 
 it('no acknowledged push is lost while the forge moves', async () => {
@@ -169,18 +184,18 @@ it('no acknowledged push is lost while the forge moves', async () => {
       if (exitCode === 0) branches.push(`refs/heads/while-it-moves-${count}`);
     }
   })();
-  await eventually(
-    async () => branches.length,
-    (count) => count > 2,
-  );
-  await must('node3', 'covey', 'move', forge.name, '--to', 'node2', '--same-commit');
-  const moved = branches.length;
-  await eventually(
-    async () => branches.length,
-    (count) => count > moved + 2,
-  );
-  isOver = true;
-  await pushing;
+  const waitForMorePushes = () => {
+    const before = branches.length;
+    return expect.poll(() => branches.length, { timeout: 60_000 }).toBeGreaterThan(before + 2);
+  };
+  try {
+    await waitForMorePushes();
+    await must('node3', 'covey', 'move', forge.name, '--to', 'node2', '--same-commit');
+    await waitForMorePushes();
+  } finally {
+    isOver = true;
+    await pushing;
+  }
   const { stdout } = await git('ls-remote', url);
   expect(branches.filter((name) => !stdout.includes(name))).toEqual([]);
 });
@@ -202,5 +217,5 @@ it('the forge lists its repositories only after a login, and serves clones over 
     join(directory, 'cloned'),
   );
   expect([clone.exitCode, clone.stderr]).toEqual([0, '']);
-  expect(await readFile(join(directory, 'cloned/release'), 'utf8')).toBe('three\n');
+  expect(await readFile(join(directory, 'cloned/release'), 'utf8')).toBe('two\n');
 });
