@@ -36,7 +36,7 @@ export async function crashCoordinator({
   await meanwhile?.();
   await must(node, 'docker', 'start', 'covey-peer');
   await eventually(
-    () => covey(node, 'health'),
+    () => covey(node, 'debug', 'health'),
     ({ exitCode }) => exitCode === 0,
     180_000,
   );

@@ -29,12 +29,13 @@ describe('a new app', () => {
   it('is not deployed by `--plan`, which only prints the plan', async () => {
     const { exitCode, stdout } = await covey(
       'node2',
+      'app',
       'deploy',
       app.http,
       'master',
       '--master',
       'node1',
-      '--slave',
+      '--replica',
       'node2',
       '--plan',
     );
@@ -45,7 +46,7 @@ describe('a new app', () => {
   });
 
   it('is deployed through a node that is neither its master nor its slave', async () => {
-    await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+    await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
     firstRecord = (await record(app.name)) ?? {};
     expect(firstRecord).toMatchObject({
       repo_url: app.http.replace(/\.git$/, ''),
@@ -131,7 +132,7 @@ describe('a redeploy', () => {
       201,
     );
     app = await publish('deploy', { release: 'two' });
-    await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
+    await deploy('node2', app.http, '--master', 'node1', '--replica', 'node2');
     expect((await requestVia('node2', { host: HOST, path: '/release' })).body).toBe('two\n');
     expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
     const current = await record(app.name);
@@ -153,9 +154,9 @@ describe('a redeploy', () => {
 
   it('runs only once for the same request ID', async () => {
     const id = `once-${Date.now()}`;
-    await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2', '--request-id', id);
+    await deploy('node1', app.http, '--master', 'node1', '--replica', 'node2', '--request-id', id);
     const before = await record(app.name);
-    await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--request-id', id);
+    await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2', '--request-id', id);
     expect(await record(app.name)).toEqual(before);
   });
 });
@@ -202,8 +203,15 @@ describe('a broken release', () => {
       const before = await record(app.name);
       const text = typeof compose === 'string' ? compose : compose(composeFile(HOST));
       await publish('deploy', { release: 'broken', compose: text, files });
-      const nodes = ['--master', 'node1', '--slave', 'node2'];
-      const { exitCode, stdout, stderr } = await covey('node3', 'deploy', app.http, 'master', ...nodes);
+      const nodes = ['--master', 'node1', '--replica', 'node2'];
+      const { exitCode, stdout, stderr } = await covey(
+        'node3',
+        'app',
+        'deploy',
+        app.http,
+        'master',
+        ...nodes,
+      );
       expect(exitCode).not.toBe(0);
       expect(stderr, `exit status ${exitCode} after: ${stdout}`).toMatch(message);
       expect(await record(app.name)).toEqual(before);
@@ -232,7 +240,7 @@ describe('an app that follows its branch', () => {
 
   it('deploys the latest commit, and deploys again when any node receives a webhook', async () => {
     await publish('deploy', { release: 'three' });
-    const output = await must('node3', 'covey', 'follow', app.name, '--webhook', '--json');
+    const output = await must('node3', 'covey', 'app', 'follow', 'on', app.name, '--webhook', '--json');
     const { url, secret } = JSON.parse(output) as { url: string; secret: string };
     await expectRelease('three');
     const { commit } = await publish('deploy', { release: 'four' });
@@ -245,14 +253,14 @@ describe('an app that follows its branch', () => {
       (current) => current?.commit === commit,
     );
     expect(await record(app.name)).toMatchObject({ master: 'node1', slave: 'node2' });
-    expect(await must('node1', 'covey', 'history', app.name)).toContain('(follow)');
-    await must('node1', 'covey', 'follow', app.name, '--off');
+    expect(await must('node1', 'covey', 'app', 'history', app.name)).toContain('(follow)');
+    await must('node1', 'covey', 'app', 'follow', 'off', app.name);
   });
 });
 
 describe('destroy', () => {
   it('removes everything of the app except its snapshots', async () => {
-    const { exitCode } = await covey('node2', 'destroy', app.http, 'master', '--yes');
+    const { exitCode } = await covey('node2', 'app', 'destroy', app.http, 'master', '--yes');
     expect(exitCode).toBe(0);
     expect(await record(app.name)).toBeUndefined();
     for (const node of NODES) {

@@ -25,7 +25,7 @@ beforeAll(async () => {
   branch = await publish('tried', { compose, release: 'two', branch: 'new/cart' });
   await destroy(app.http, 'new/cart');
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await postNote('node1', HOST, 'one');
 });
 afterAll(async () => {
@@ -54,7 +54,7 @@ async function sendMergeRequestHook(hook: { url: string; secret: string }, field
 const notes = async (host: string) => (await requestVia('node3', { host, path: '/notes' })).body;
 
 it('a preview runs a branch on a copy of the app’s data, and is removed when it expires', async () => {
-  const { stdout, stderr, exitCode } = await covey('node3', 'preview', 'tried_master', 'new/cart');
+  const { stdout, stderr, exitCode } = await covey('node3', 'app', 'preview', 'tried_master', 'new/cart');
   expect([exitCode, stderr]).toEqual([0, '']);
   expect(stdout).toContain(`https://${PREVIEW_HOST}`);
   expect(await record(branch.name)).toMatchObject({ master: 'node2', slave: null });
@@ -83,11 +83,13 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
 
   // A redeploy of the branch updates the preview at the same address.
   await publish('tried', { compose, release: 'three', branch: 'new/cart' });
-  const again = await covey('node1', 'deploy', app.http, 'new/cart');
+  const again = await covey('node1', 'app', 'deploy', app.http, 'new/cart');
   expect(again.exitCode).toBe(0);
   expect((await requestVia('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('three\n');
 
-  expect((await covey('node1', 'preview', 'tried_master', 'new/cart', '--for', '5s')).exitCode).toBe(0);
+  expect((await covey('node1', 'app', 'preview', 'tried_master', 'new/cart', '--for', '5s')).exitCode).toBe(
+    0,
+  );
   await eventually(
     () => record(branch.name),
     (found) => found === undefined,
@@ -101,7 +103,7 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
 
 it('a webhook deploys a preview for an open merge request, and removes it when the request is closed', async () => {
   branch = await publish('tried', { compose, release: 'four', branch: 'new/cart' });
-  const followArgs = ['follow', app.name, '--webhook', '--preview', '1d', '--json'];
+  const followArgs = ['app', 'follow', 'on', app.name, '--webhook', '--preview', '1d', '--json'];
   const hook = JSON.parse(await must('node3', 'covey', ...followArgs)) as { url: string; secret: string };
   // Retry, because a node rejects the webhook until it has learned of it.
   await eventually(
@@ -115,7 +117,7 @@ it('a webhook deploys a preview for an open merge request, and removes it when t
   );
   expect(await record(branch.name)).toMatchObject({ master: 'node2', trial: { of: app.name } });
   expect((await requestVia('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('four\n');
-  expect(await must('node1', 'covey', 'history', branch.name)).toContain('(try)');
+  expect(await must('node1', 'covey', 'app', 'history', branch.name)).toContain('(try)');
 
   expect(await sendMergeRequestHook(hook, { state: 'closed' })).toContain(
     'removing the preview of branch new/cart.',

@@ -7,6 +7,7 @@ import {
   covey,
   deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
   NODES,
@@ -45,7 +46,7 @@ const asTenant = (node: string, ...args: string[]): Promise<RunResult> =>
   runOn(node, ['env', `COVEY_TOKEN=${token}`, 'covey', ...args]);
 
 const deployAsTenant = (...options: string[]): Promise<RunResult> =>
-  asTenant('node3', 'deploy', app.http, 'master', ...options);
+  asTenant('node3', 'app', 'deploy', app.http, 'master', ...options);
 
 async function expectRejected(compose: string): Promise<string> {
   const before = await record(app.name);
@@ -69,17 +70,20 @@ beforeAll(async () => {
   const repository = `${app.http.slice(0, app.http.lastIndexOf('/'))}/agency-*`;
   const limits = ['--repo', repository, '--domain', '*.agency.lab', '--apps', '1', '--memory', '1G'];
   await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
-  token = (await must('node2', 'covey', 'token', 'add', TENANT)).trim();
+  token = (await must('node2', 'covey', 'user', 'token', 'add', TENANT)).trim();
   await deploy('node1', other.http, '--master', 'node1');
 });
 afterAll(async () => {
-  for (const { http } of [app, other]) await destroy(http);
+  for (const each of [app, other]) {
+    await destroy(each.http);
+    await dropSnapshots(each);
+  }
   await covey('node1', 'user', 'remove', TENANT);
   await stopRegistry('node1');
 });
 
 it('a tenant deploys with only a token, and the app is served through every node', async () => {
-  const { exitCode, stderr } = await deployAsTenant('--master', 'node1', '--slave', 'node2');
+  const { exitCode, stderr } = await deployAsTenant('--master', 'node1', '--replica', 'node2');
   expect([exitCode, stderr]).toEqual([0, expect.anything()]);
   expect(await record(app.name)).toMatchObject({ owner: TENANT, master: 'node1' });
   for (const node of NODES)
@@ -90,11 +94,11 @@ it('a tenant deploys with only a token, and the app is served through every node
 });
 
 it('a tenant can see and access only their own app', async () => {
-  const { stdout } = await asTenant('node2', 'apps');
+  const { stdout } = await asTenant('node2', 'app', 'list');
   expect(stdout).toContain(app.name);
   expect(stdout).not.toContain('neighbour');
   for (const args of [
-    ['app', other.name],
+    ['app', 'show', other.name],
     ['logs', other.name],
     ['exec', other.name, '--', 'id'],
   ]) {
@@ -102,7 +106,7 @@ it('a tenant can see and access only their own app', async () => {
     expect([exitCode, stderr]).toEqual([expect.any(Number), expect.stringContaining('There is no app')]);
     expect(exitCode).not.toBe(0);
   }
-  expect((await asTenant('node1', 'destroy', other.http, 'master', '--yes')).exitCode).not.toBe(0);
+  expect((await asTenant('node1', 'app', 'destroy', other.http, 'master', '--yes')).exitCode).not.toBe(0);
   expect(await record(other.name)).toBeDefined();
 });
 
@@ -138,12 +142,12 @@ describe('a deploy beyond a tenant’s permissions is rejected, and their app ke
 
   it('a repository that is not allowed, another user’s app, and an app over the limit', async () => {
     const url = other.http.replace('neighbour', 'elsewhere');
-    const elsewhere = await asTenant('node1', 'deploy', url, 'master', '--master', 'node1');
+    const elsewhere = await asTenant('node1', 'app', 'deploy', url, 'master', '--master', 'node1');
     expect(elsewhere.stderr).toContain(`${TENANT} may not deploy from ${url}`);
-    const foreign = await asTenant('node1', 'deploy', other.http, 'master', '--master', 'node1');
+    const foreign = await asTenant('node1', 'app', 'deploy', other.http, 'master', '--master', 'node1');
     expect(foreign.stderr).toContain(`${other.http} (master) is already deployed by another user.`);
     const secondApp = await publishTenantApp(composeFile('more.agency.lab'), 'agency-more');
-    const second = await asTenant('node1', 'deploy', secondApp.http, 'master', '--master', 'node1');
+    const second = await asTenant('node1', 'app', 'deploy', secondApp.http, 'master', '--master', 'node1');
     expect(second.stderr).toContain(`${TENANT} has reached the app limit: 1 of 1 in use.`);
   });
 });
@@ -161,10 +165,10 @@ it('a tenant’s containers cannot reach other apps’ containers on the same no
 });
 
 it('both the tenant and an operator can move the tenant’s app', async () => {
-  const toNode2 = ['--to', 'node2', '--slave', 'node1', '--same-commit'];
+  const toNode2 = ['--to', 'node2', '--replica', 'node1', '--same-commit', '--wait'];
   const moved = await asTenant('node1', 'move', app.name, ...toNode2);
   expect([moved.exitCode, moved.stderr]).toEqual([0, expect.anything()]);
-  const toNode1 = ['--to', 'node1', '--slave', 'node2', '--same-commit'];
+  const toNode1 = ['--to', 'node1', '--replica', 'node2', '--same-commit', '--wait'];
   await must('node3', 'covey', 'move', app.name, ...toNode1);
   expect(await record(app.name)).toMatchObject({ owner: TENANT, master: 'node1' });
   await eventually(
@@ -174,11 +178,11 @@ it('both the tenant and an operator can move the tenant’s app', async () => {
 });
 
 it('a revoked token is rejected on every node', async () => {
-  const id = /^(\w+) .*\bagency\b/m.exec(await must('node1', 'covey', 'token', 'list'))?.[1] ?? '';
-  await must('node1', 'covey', 'token', 'remove', id);
+  const id = /^(\w+) .*\bagency\b/m.exec(await must('node1', 'covey', 'user', 'token', 'list'))?.[1] ?? '';
+  await must('node1', 'covey', 'user', 'token', 'remove', id);
   for (const node of NODES)
     await eventually(
-      () => asTenant(node, 'apps'),
+      () => asTenant(node, 'app', 'list'),
       ({ exitCode }) => exitCode !== 0,
     );
 });

@@ -10,8 +10,10 @@ import {
   covey,
   deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
+  NODES,
   type NodeName,
   type PublishedApp,
   publish,
@@ -30,18 +32,19 @@ beforeAll(async () => {
   );
   app = await publish('uncommitted', { compose });
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2', '--wait');
   await postNote('node3', HOST, 'one');
 });
 afterAll(async () => {
   await lab.heal('node2');
-  await disarm('node3');
+  for (const node of NODES) await disarm(node);
   await waitForAllNodes();
   await destroy(app.http);
+  await dropSnapshots(app);
   await clearWriteLogs();
 });
 
-const MOVE = ['--master', 'node2', '--slave', 'node1', '--wait'];
+const MOVE = ['--master', 'node2', '--replica', 'node1', '--wait'];
 const running = async (node: string) =>
   (await must(node, 'docker', 'ps', '--format', '{{.Names}}'))
     .split('\n')
@@ -49,7 +52,7 @@ const running = async (node: string) =>
 
 it('a new master that is partitioned before the commit stops the app, and the old master resumes it', async () => {
   const point = await arm('node3', 'end:start@node2', 'wait');
-  const moving = covey('node3', 'deploy', app.http, 'master', ...MOVE);
+  const moving = covey('node3', 'app', 'deploy', app.http, 'master', ...MOVE);
   await point.reached(moving);
   expect(await running('node2')).toBe(1);
   await lab.partition('node2');
@@ -68,7 +71,7 @@ it('a new master that is partitioned before the commit stops the app, and the ol
   );
   await lab.heal('node2');
   await eventually(
-    () => covey('node2', 'health'),
+    () => covey('node2', 'debug', 'health'),
     ({ exitCode }) => exitCode === 0,
     120_000,
   );
@@ -94,7 +97,7 @@ describe('a move that fails after the new master has started the app never runs 
     meanwhile: (stderr: string) => Promise<unknown>,
   ): Promise<void> {
     const point = await arm(coordinator, `begin:${step}`, 'wait');
-    const moving = covey(coordinator, 'deploy', app.http, 'master', ...MOVE);
+    const moving = covey(coordinator, 'app', 'deploy', app.http, 'master', ...MOVE);
     await point.reached(moving);
     try {
       await strike(roles);
@@ -141,7 +144,7 @@ describe('a move that fails after the new master has started the app never runs 
 
 it('restarts the app on a new master that stopped it during a partition and missed the commit', async () => {
   const point = await arm('node3', 'begin:commit@node3', 'wait');
-  const moving = covey('node3', 'deploy', app.http, 'master', ...MOVE);
+  const moving = covey('node3', 'app', 'deploy', app.http, 'master', ...MOVE);
   await point.reached(moving);
   await lab.partition('node2');
   await eventually(
@@ -165,17 +168,8 @@ it('an old master that restarts during a partition does not start the app that h
   await deploy('node3', app.http, ...MOVE);
   await clearWriteLogs();
   const point = await arm('node3', 'begin:commit@node3', 'wait');
-  const moving = covey(
-    'node3',
-    'deploy',
-    app.http,
-    'master',
-    '--master',
-    'node1',
-    '--slave',
-    'node2',
-    '--wait',
-  );
+  const moveBack = ['--master', 'node1', '--replica', 'node2', '--wait'];
+  const moving = covey('node3', 'app', 'deploy', app.http, 'master', ...moveBack);
   await point.reached(moving);
   await lab.partition('node2');
   await point.release();

@@ -14,6 +14,7 @@ import {
   covey,
   deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
   NODES,
@@ -50,15 +51,21 @@ beforeAll(async () => {
   });
   cleanup.defer(ca.dispose);
   const root = await readFile(ca.serverRoot, 'utf8');
-  for (const node of NODES) await must(node, 'sh', '-c', 'echo "$2" > "$1"', 'sh', CA_ROOT, root);
+  for (const node of NODES) {
+    cleanup.defer(async () => void (await must(node, 'rm', '-f', CA_ROOT)));
+    await must(node, 'sh', '-c', 'echo "$2" > "$1"', 'sh', CA_ROOT, root);
+  }
   cleanup.defer(restorePeerSettings);
   await changePeerSettings(() => ({
     acme: { ca: ca.directory, caRoot: CA_ROOT, nameServers: [dns.server] },
   }));
+  // The root and the settings must survive the power cut of the last test.
+  await must('node3', 'sync');
   await dns.update(`update add *.apps.covey.test. 5 A ${await lab.address('node1')}`);
   app = await publish('wildcard-certificates', { compose: siteFile(`*.${DOMAIN}`) });
+  cleanup.defer(() => dropSnapshots(app));
   cleanup.defer(() => destroy(app.http));
-  await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node1', app.http, '--master', 'node1', '--replica', 'node2');
 });
 afterAll(() => cleanup.disposeAsync());
 beforeEach(({ onTestFailed }) =>
@@ -89,7 +96,7 @@ async function presented(label: string) {
 
 const waitForState = (state: string) =>
   eventually(
-    () => covey('node2', 'certificates', app.name),
+    () => covey('node2', 'domain', 'certificates', app.name),
     ({ stdout }) => stdout.includes(`  ${state}  `),
     45_000,
     1_000,
@@ -124,9 +131,9 @@ it('without a DNS zone, each host gets its own certificate', async () => {
   expect((await waitForState('on-demand')).exitCode).toBe(0);
 });
 
-it('a failed order appears in `covey certificates` and `covey status`', async () => {
-  cleanup.defer(async () => void (await must('node1', 'covey', 'dns', 'off', dns.zone)));
-  const set = ['covey', 'dns', 'set', dns.zone, '--provider', 'rfc2136', '--server', dns.server];
+it('a failed order appears in `covey domain certificates` and `covey status`', async () => {
+  cleanup.defer(async () => void (await must('node1', 'covey', 'cluster', 'dns', 'remove', dns.zone)));
+  const set = ['covey', 'cluster', 'dns', 'set', dns.zone, '--provider', 'rfc2136', '--server', dns.server];
   expect(await runOn('node2', set, { input: dns.credentialsText })).toMatchObject({ exitCode: 0 });
   expect(await waitForState('failed')).toMatchObject({
     exitCode: 1,
@@ -137,7 +144,7 @@ it('a failed order appears in `covey certificates` and `covey status`', async ()
 
 it('after the fix and a retry, new hosts get the wildcard certificate and no request fails', async () => {
   await dns.update(`update add *.${DOMAIN}. 5 A ${await lab.address('node1')}`);
-  await must('node3', 'covey', 'certificates', '--retry');
+  await must('node3', 'covey', 'domain', 'certificates', '--retry');
   expect(await resultsDuring('early', () => waitForState('valid'))).toEqual([200]);
   ({ serial } = await presented('a'));
   expect(await presented('b')).toEqual({ names: `DNS:*.${DOMAIN}`, serial });
@@ -153,9 +160,10 @@ it('a preview on another node uses the wildcard certificate without an order', a
   const preview = await publish('wildcard-site', { compose, branch: 'cart', release: 'cart' });
   onTestFinished(async () => {
     for (const branch of ['cart', 'master']) await destroy(site.http, branch);
+    await dropSnapshots(site);
   });
   await deploy('node1', site.http, '--master', 'node1');
-  await must('node1', 'covey', 'preview', site.name, 'cart', '--master', 'node3', '--public');
+  await must('node1', 'covey', 'app', 'preview', site.name, 'cart', '--master', 'node3', '--public');
   expect(await record(preview.name)).toMatchObject({ master: 'node3' });
   const request = { host: `cart.${DOMAIN}`, path: '/release', ca: ca.root };
   await eventually(
@@ -167,12 +175,12 @@ it('a preview on another node uses the wildcard certificate without an order', a
 });
 
 it('a move retains the certificate, and no request fails', async () => {
-  const move = () => must('node2', 'covey', 'move', app.name, '--to', 'node3', '--slave', 'node2');
+  const move = () => must('node2', 'covey', 'move', app.name, '--to', 'node3', '--replica', 'node2');
   expect(await resultsDuring('c', move)).toEqual([200]);
   expect((await presented('d')).serial).toBe(serial);
 });
 
-it('after a failover, the slave serves its copy without a new order', async () => {
+it('after a failover, the replica serves its copy without a new order', async () => {
   const find = ['docker', 'exec', 'covey-caddy', 'find', '/data/caddy', '-name', `wildcard_.${DOMAIN}.key`];
   await eventually(
     () => must('node2', ...find),
