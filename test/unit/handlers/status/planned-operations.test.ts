@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { statusProblem } from '../../../../src/cluster/status-reasons.ts';
 import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import { createPlanBuilder } from '../../../../src/engine/plan.ts';
 import { withoutExpectedProblems } from '../../../../src/handlers/status/planned-operations.ts';
@@ -74,6 +75,15 @@ describe('the problems of an app during a deploy', () => {
     ['include those of the replication while the app is stopped', STOP, ALL.slice(3)],
   ])('%s', async (_, action, expected) => {
     expect(await shown(cluster('deploy', { action }))).toEqual(expected);
+  });
+
+  it('name the deploy as a possible cause of a late replica', async () => {
+    const { nodes, ...deps } = cluster('deploy');
+    const late = statusProblem('replica-late', { app: 'shop', message: '', fix: 'Fix it.' });
+    const [problem] = await withoutExpectedProblems([late], deps, nodes, signal);
+    expect(problem?.fix).toBe(
+      'Replication may be waiting for the running deploy. If the replica is still late afterwards: Fix it.',
+    );
   });
 
   it('are all shown if the journal cannot be read', async () => {
