@@ -21,8 +21,8 @@ export function useDnsServer(): void {
     for (const node of NODES) nodeByAddress.set(await lab.address(node), node);
   });
   afterAll(async () => {
-    await covey('node1', 'dns', 'off', dns.zone);
-    await covey('node1', 'floating-ip', 'off');
+    await covey('node1', 'cluster', 'dns', 'remove', dns.zone);
+    await covey('node1', 'cluster', 'floating-ip', 'remove');
     await dns.remove();
   });
 }
@@ -31,7 +31,7 @@ export function useDnsServer(): void {
 export function manageZone() {
   const provider = ['--provider', 'rfc2136', '--server', dns.server];
   const records = ['--name', `*.${dns.zone}`, '--ttl', `${TTL_SECONDS}`];
-  return runOn('node2', ['covey', 'dns', 'set', dns.zone, ...provider, ...records], {
+  return runOn('node2', ['covey', 'cluster', 'dns', 'set', dns.zone, ...provider, ...records], {
     input: dns.credentialsText,
   });
 }

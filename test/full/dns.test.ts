@@ -1,7 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { requestSite } from '../../lab/http-client.ts';
 import * as lab from '../../lab/lab.ts';
-import { waitUntilAlive } from '../e2e/automatic-takeover-app.ts';
 import {
   dns,
   floatingIp,
@@ -11,14 +10,16 @@ import {
   TTL_SECONDS,
   useDnsServer,
 } from '../e2e/dns-lab.ts';
-import { covey, must, NODES, runOn } from '../e2e/support.ts';
+import { covey, must, NODES, type NodeName, runOn } from '../e2e/support.ts';
+import { bringBack, waitUntilAllReachable } from './failover/cluster-state.ts';
 
 const WAIT = { timeout: 60_000, interval: 250 };
 const OUTAGE_MS = Number(process.env.COVEY_OUTAGE_SECONDS ?? 20) * 1_000;
 
 const without = (node: string) => NODES.filter((each) => each !== node);
+const nodeList = () => must('node1', 'covey', 'node', 'list');
 const show = async (node: string, command: string) =>
-  JSON.parse((await covey(node, command, 'show', '--json')).stdout);
+  JSON.parse((await covey(node, 'cluster', command, 'show', '--json')).stdout);
 
 /** HAProxy responds to an unknown host with 503. */
 const expectFloatingIpServes = () =>
@@ -33,7 +34,7 @@ useDnsServer();
 afterEach(async ({ task }) => {
   if (task.result?.state !== 'fail') return;
   const script =
-    'covey dns show; covey floating-ip show; docker logs covey-peer 2>&1 | grep -E "DNS|role|floating" | tail';
+    'covey cluster dns show; covey cluster floating-ip show; docker logs covey-peer 2>&1 | grep -E "DNS|role|floating" | tail';
   for (const node of NODES) console.log(node, (await runOn(node, ['sh', '-c', script])).stdout);
 });
 
@@ -46,18 +47,17 @@ it('publishes all nodes, and assigns the floating IP to one', async () => {
     dns.credentials.TSIG_SECRET,
   );
 
-  expect((await covey('node1', 'floating-ip', 'set', dns.address)).stderr).toContain('Another machine');
-  const output = await must('node1', 'covey', 'floating-ip', 'set', floatingIp);
+  expect((await covey('node1', 'cluster', 'floating-ip', 'set', dns.address)).stderr).toContain(
+    'Another machine',
+  );
+  const output = await must('node1', 'covey', 'cluster', 'floating-ip', 'set', floatingIp);
   expect(output).toContain(`Holder: ${await holders()}\n`);
   await expectFloatingIpServes();
 });
 
-it.each([
-  ["the holder's Consul agent", (holder: string) => [holder]],
-  ['a Consul majority', without],
-])('the floating IP stays on its holder and serves without %s', async (_, agentsToKill) => {
+it('the floating IP stays on its holder and serves without its Consul agent and without a majority', async () => {
   const [holder = ''] = await holders();
-  const killed = agentsToKill(holder);
+  const killed = [holder, ...without(holder).slice(1)];
   for (const node of killed) await must(node, 'docker', 'kill', 'covey-consul');
   try {
     for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt; ) {
@@ -67,7 +67,7 @@ it.each([
   } finally {
     for (const node of killed) await must(node, 'docker', 'start', 'covey-consul');
   }
-  for (const node of NODES) await waitUntilAlive(holder, node);
+  await waitUntilAllReachable();
   await expect.poll(async () => (await show(holder, 'floating-ip')).standby, WAIT).toHaveLength(2);
   expect(await holders()).toEqual([holder]);
 });
@@ -101,7 +101,7 @@ it('a node without Caddy leaves DNS and hands over the floating IP', async () =>
 it('a drain withdraws the node and waits for the TTL, and an uncordon brings it back', async () => {
   const [node = ''] = await holders();
   try {
-    const drained = must('node1', 'covey', 'drain', node, '--yes').then(() => performance.now());
+    const drained = must('node1', 'covey', 'node', 'drain', node, '--yes').then(() => performance.now());
     const removed = expect
       .poll(nodesInDns, WAIT)
       .toEqual(without(node))
@@ -109,10 +109,12 @@ it('a drain withdraws the node and waits for the TTL, and an uncordon brings it 
     const [drainedAt, removedAt] = await Promise.all([drained, removed]);
     expect(drainedAt - removedAt).toBeGreaterThan(TTL_SECONDS * 1000 - 2 * WAIT.interval);
     expect(await holders(without(node))).toHaveLength(1);
+    expect(await nodeList()).toMatch(new RegExp(`^${node} .* drained$`, 'm'));
   } finally {
-    await must('node1', 'covey', 'uncordon', node);
+    await must('node1', 'covey', 'node', 'uncordon', node);
   }
   await expect.poll(nodesInDns, WAIT).toEqual(NODES);
+  expect(await nodeList()).not.toContain('drained');
 });
 
 it("removes a dead node within 15 s if it was the writer and Consul's leader", async () => {
@@ -142,14 +144,14 @@ it("removes a dead node within 15 s if it was the writer and Consul's leader", a
     await expect.poll(() => holders(without(leader)), WAIT).toHaveLength(1);
     await expectFloatingIpServes();
   } finally {
-    await lab.start(leader);
+    await bringBack(leader as NodeName);
   }
   await expect.poll(nodesInDns, WAIT).toEqual(NODES);
 });
 
-it('`off` leaves the address records, and removes the claims and the floating IP', async () => {
-  await must('node1', 'covey', 'dns', 'off', dns.zone);
-  await must('node1', 'covey', 'floating-ip', 'off');
+it('`remove` leaves the address records, and removes the claims and the floating IP', async () => {
+  await must('node1', 'covey', 'cluster', 'dns', 'remove', dns.zone);
+  await must('node1', 'covey', 'cluster', 'floating-ip', 'remove');
   expect(await nodesInDns()).toEqual(NODES);
   expect(await dns.query('_covey.covey.test', 'TXT')).toEqual([]);
   await expect.poll(() => holders(), WAIT).toEqual([]);
