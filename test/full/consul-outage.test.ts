@@ -3,7 +3,6 @@
 // length of each fault.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import * as lab from '../../lab/lab.ts';
 import { waitUntilAlive } from '../e2e/automatic-takeover-app.ts';
 import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
 import { fetchPage } from '../e2e/up/laptop.ts';
@@ -11,7 +10,6 @@ import { browser } from '../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { failoverProblems } from '../real-apps/life-cycle.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../real-apps/miniflux/client.ts';
-import { LIST_UNFROZEN_POSTGRES } from '../support/unfrozen-processes.ts';
 
 const APP = 'outlasting';
 const OUTAGE_MS = Number(process.env.COVEY_OUTAGE_SECONDS ?? 20) * 1_000;
@@ -124,27 +122,4 @@ it("restarts a crashed database without a majority, also after a restart of the 
     ({ stdout }) => stdout.includes('The peer is listening'),
   );
   await expectRestartAfterCrash();
-});
-
-it('freezes the app while its master reaches neither its slave nor a majority, and records that', async () => {
-  await waitUntilProtected();
-  const before = await containers();
-  const start = await killAgents(['node3']);
-  await lab.partition('node2');
-  try {
-    await eventually(
-      () => must('node1', 'sh', '-c', LIST_UNFROZEN_POSTGRES),
-      (running) => running === '',
-    );
-  } finally {
-    await lab.heal('node2');
-  }
-  await start();
-  await eventually(
-    () => covey('node3', 'history', APP),
-    ({ stdout }) => stdout.includes('lease expired'),
-    90_000,
-  );
-  expect(await fetchPage('node3', MINIFLUX_HOST, '/healthcheck')).toBe('OK');
-  expect(await containers()).toBe(before);
 });

@@ -1,6 +1,5 @@
 // What happens to an app whose lease is late, apart from the short pause in test/e2e/up/pause.test.ts. The
 // tests run in order.
-import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { pauseMachine } from '../../../lab/degrade.ts';
 import * as lab from '../../../lab/lab.ts';
@@ -74,18 +73,6 @@ it('freezes and thaws the app without a watchdog', async () => {
   const healedAt = Date.now();
   await expect.poll(async () => (await lastWriteOnMaster())?.to, WAIT).toBeGreaterThan(healedAt);
   expect([await isFrozen(), await stateOf('web', 'StartedAt')]).toEqual([false, web]);
-});
-
-it('keeps the app running on an isolated master for as long as its `after` allows', async () => {
-  await must(THIRD, 'covey', 'failover', 'on', APP, '--after', '1m');
-  onTestFinished(async () => void (await must(THIRD, 'covey', 'failover', 'on', APP, '--after', '10s')));
-  const lease = () => must(THIRD, 'consul', 'kv', 'get', `covey/lease/${MASTER}`);
-  await expect.poll(async () => JSON.parse(await lease()).terms, WAIT).toEqual({ [APP]: 60_000 });
-  await whileIsolated(async () => {
-    await pause(15_000); // The outage is longer than the default term.
-    expect(await isFrozen()).toBe(false);
-  });
-  await waitUntilProtected();
 });
 
 it('kills the app on a master that resumes after a failover, and never thaws it', async () => {

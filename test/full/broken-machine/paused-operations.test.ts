@@ -1,12 +1,12 @@
-// The tests run in order, on one app. node3 coordinates, and the app moves between node1 and node2.
-
+// Pauses each role of a deploy and a move for 20 s. Only `npm run test:faults -- --of broken` runs these
+// tests. They run in order, on one app. node3 coordinates, and the app moves between node1 and node2.
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { pauseMachine } from '../../../lab/degrade.ts';
 import { copyImageToMachines } from '../../../lab/lab.ts';
-import { waitForAllNodes } from '../../e2e/drill-app.ts';
 import { arm, disarm } from '../../e2e/fault-injection.ts';
 import { NODES } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
+import { waitUntilAllReachable } from '../failover/cluster-state.ts';
 
 const APP = 'paused';
 const HOST = 'paused.apps.lab';
@@ -40,7 +40,7 @@ interface Pause {
 
 /** Runs a command that must succeed, and pauses a machine when `stepNode` starts the step `kind`. */
 async function runWithPause(args: string[], [stepNode, kind]: [string, string], pause: Pause): Promise<void> {
-  await waitForAllNodes();
+  await waitUntilAllReachable();
   const point = await arm(stepNode, `run:${kind}`, 'wait');
   const running = laptop.attempt(APP, args);
   await point.reached(running.then((result) => ({ ...result, exitCode: result.exitCode ?? 1 })));
@@ -72,6 +72,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await Promise.all(NODES.map(disarm));
+  await waitUntilAllReachable();
   await removeApp(APP);
   await laptop.remove();
 });
