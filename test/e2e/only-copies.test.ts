@@ -46,7 +46,7 @@ it('at most one of two apps starts if both are deployed at once with the same vo
     await runOn('node1', ['sh', '-c', `btrfs subvolume delete ${SNAPSHOTS}/contested@*`]);
   });
   const results = await Promise.all(
-    apps.map(({ http }, at) => covey(`node${at + 2}`, 'deploy', http, 'master', '--master', 'node1')),
+    apps.map(({ http }, at) => covey(`node${at + 2}`, 'app', 'deploy', http, 'master', '--master', 'node1')),
   );
   const rejected = results.filter(({ exitCode }) => exitCode !== 0);
   expect(rejected.length).toBeGreaterThan(0);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SIZE_UNITS } from '../../src/lib/bytes.ts';
+import { postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -11,26 +12,39 @@ import {
   type NodeName,
   type PublishedApp,
   publish,
-  requestVia,
 } from './support.ts';
 
 const HOST = 'replication.lab';
 const STORE = '/var/lib/buttervolume';
 const DATA_MB = 20;
-const DRIVER_LINE = 'driver: anybox/buttervolume:latest';
+const POLL = { timeout: 60_000, interval: 200 };
+
+/** The volume `history` has snapshots, but no replica. */
+const COMPOSE = composeFile(HOST)
+  .replace('["data:/data"]', '["data:/data", "history:/history"]')
+  .replace(
+    '    driver: anybox/buttervolume:latest\n',
+    `    driver: anybox/buttervolume:latest
+    labels: { covey.replicate: "2s" }
+  history:
+    driver: anybox/buttervolume:latest
+    labels: { covey.replicate: "off", covey.snapshot: "2s", covey.retention: "5m:1h" }
+`,
+  );
 
 let app: PublishedApp;
 let volume: string;
 
-beforeAll(async () => {
-  const compose = composeFile(HOST).replace(
-    DRIVER_LINE,
-    `${DRIVER_LINE}\n    labels: { covey.replicate: "2s" }`,
-  );
-  app = await publish('replication', { compose });
-  volume = `${app.project}_data`;
+async function clean(): Promise<void> {
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await dropSnapshots(app);
+}
+
+beforeAll(async () => {
+  app = await publish('replication', { compose: COMPOSE });
+  volume = `${app.project}_data`;
+  await clean();
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await must(
     'node1',
     'dd',
@@ -40,34 +54,47 @@ beforeAll(async () => {
     `count=${DATA_MB}`,
   );
 });
-afterAll(() => destroy(app.http));
+afterAll(clean);
 
-const postNote = async (node: NodeName, text: string) =>
-  expect((await requestVia(node, { host: HOST, path: '/notes', form: { text } })).status).toBe(201);
-
-/** Returns the notes in a node's newest snapshot of the volume. */
-const notesOn = (node: NodeName) =>
-  must(node, 'sh', '-c', `cat "$(ls -d ${STORE}/snapshots/${volume}@* | sort | tail -n 1)/notes"`);
+/** Returns the notes in a node's newest snapshot of a volume. */
+const notesOn = (node: NodeName, name = volume) =>
+  must(node, 'sh', '-c', `cat "$(ls -d ${STORE}/snapshots/${name}@* | sort | tail -n 1)/notes"`);
 
 /** Returns the volume's entry in `covey volume list`, run on a node. */
 async function volumeRow(node: NodeName): Promise<Record<string, unknown>> {
-  const { stdout } = await covey(node, 'volumes', app.name, '--json');
-  const [first] = (JSON.parse(stdout) as { volumes: Record<string, unknown>[] }).volumes;
-  return first ?? {};
+  const { stdout } = await covey(node, 'volume', 'list', app.name, '--json');
+  const { volumes } = JSON.parse(stdout) as { volumes: Record<string, unknown>[] };
+  return volumes.find((row) => row.volume === volume) ?? {};
 }
+
+describe('a volume with the label covey.snapshot', () => {
+  it('is snapshotted after each change', async () => {
+    const history = `${app.project}_history`;
+    for (const text of ['one', 'two']) {
+      await must('node1', 'sh', '-c', `echo ${text} > ${STORE}/volumes/${history}/notes`);
+      await expect.poll(() => notesOn('node1', history), POLL).toBe(`${text}\n`);
+    }
+  });
+
+  it('has no snapshots to purge while all of them are recent', async () => {
+    const history = `${app.project}_history`;
+    const list = ['covey', 'volume', 'list', app.name, '--retention'];
+    const { retention } = JSON.parse(await must('node2', ...list, '--json')) as {
+      retention: Record<string, unknown>[];
+    };
+    const row = retention.find((each) => each.volume === history && each.node === 'node1');
+    expect(row).toMatchObject({ app: app.name, pattern: '5m:1h', remove: [] });
+    expect(Number(row?.snapshots)).toBeGreaterThan(0);
+    expect(await must('node2', ...list)).toMatch(new RegExp(`^${history} +node1 +5m:1h +\\d+ +0$`, 'm'));
+  });
+});
 
 describe('a volume with the label covey.replicate', () => {
   it('is replicated to the slave, and again after each change', async () => {
-    await postNote('node3', 'one');
-    await eventually(
-      () => notesOn('node2'),
-      (notes) => notes === 'text=one\n',
-    );
-    await postNote('node1', 'two');
-    await eventually(
-      () => notesOn('node2'),
-      (notes) => notes === 'text=one\ntext=two\n',
-    );
+    await postNote('node3', HOST, 'one');
+    await expect.poll(() => notesOn('node2'), POLL).toBe('text=one\n');
+    await postNote('node1', HOST, 'two');
+    await expect.poll(() => notesOn('node2'), POLL).toBe('text=one\ntext=two\n');
   });
 
   it('is listed with its replication lag on every node', async () => {
@@ -84,9 +111,9 @@ describe('a volume with the label covey.replicate', () => {
       diverged: [],
     });
     expect(String(listed.lastSnapshot)).toContain(`${volume}@`);
-    const { stdout } = await covey('node2', 'volumes');
+    const { stdout } = await covey('node2', 'volume', 'list');
     expect(stdout).toMatch(new RegExp(`${volume} .* node1 +node2 .* 2 s$`, 'm'));
-    const { exitCode, stderr } = await covey('node1', 'volumes', 'no_such.app');
+    const { exitCode, stderr } = await covey('node1', 'volume', 'list', 'no_such.app');
     expect([exitCode, stderr]).toEqual([66, expect.stringContaining('There is no app no_such.app')]);
     expect((await covey('node1', 'status')).stdout).not.toContain('Replication of');
   });
@@ -106,65 +133,14 @@ describe('a volume with the label covey.replicate', () => {
   });
 
   it('is transferred incrementally in a move, and then replicated in the other direction', async () => {
-    const { stdout } = await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--json');
+    const { stdout } = await deploy('node3', app.http, '--master', 'node2', '--replica', 'node1', '--json');
     const sent = [...stdout.matchAll(/([\d.]+) (\w+) sent/g)].map(
       ([, count, unit = '']) => Number(count) * 1024 ** SIZE_UNITS.indexOf(unit),
     );
     expect(sent.length).toBeGreaterThan(0);
     expect(Math.max(...sent)).toBeLessThan((DATA_MB * 1_000_000) / 10);
-    await postNote('node3', 'three');
-    await eventually(
-      () => notesOn('node1'),
-      (notes) => notes === 'text=one\ntext=two\ntext=three\n',
-    );
+    await postNote('node3', HOST, 'three');
+    await expect.poll(() => notesOn('node1'), POLL).toBe('text=one\ntext=two\ntext=three\n');
     expect(await volumeRow('node3')).toMatchObject({ master: 'node2', slave: 'node1', intervalMs: 2_000 });
-  });
-});
-
-describe('a volume with the label covey.snapshot, without a slave', () => {
-  let appWithoutSlave: PublishedApp;
-  let localVolume: string;
-  const host = 'snapshots.lab';
-  const labels = 'labels: { covey.snapshot: "2s", covey.retention: "5m:1h" }';
-
-  beforeAll(async () => {
-    const compose = composeFile(host).replace(DRIVER_LINE, `${DRIVER_LINE}\n    ${labels}`);
-    appWithoutSlave = await publish('snapshots', { compose });
-    localVolume = `${appWithoutSlave.project}_data`;
-    await destroy(appWithoutSlave.http);
-    await dropSnapshots(appWithoutSlave);
-    await deploy('node3', appWithoutSlave.http, '--master', 'node1');
-  });
-  afterAll(() => destroy(appWithoutSlave.http));
-
-  it('is snapshotted after each change', async () => {
-    const newest = `cat "$(ls -d ${STORE}/snapshots/${localVolume}@* | sort | tail -n 1)/notes"`;
-    for (const [text, notes] of [
-      ['one', 'text=one\n'],
-      ['two', 'text=one\ntext=two\n'],
-    ] as const) {
-      expect((await requestVia('node3', { host, path: '/notes', form: { text } })).status).toBe(201);
-      await eventually(
-        () => must('node1', 'sh', '-c', newest),
-        (found) => found === notes,
-      );
-    }
-  });
-
-  it('has no snapshots to purge while all of them are recent', async () => {
-    const { stdout } = await covey('node2', 'volumes', appWithoutSlave.name, '--retention', '--json');
-    const { retention } = JSON.parse(stdout) as { retention: Record<string, unknown>[] };
-    expect(retention).toEqual([
-      expect.objectContaining({
-        app: appWithoutSlave.name,
-        volume: localVolume,
-        node: 'node1',
-        pattern: '5m:1h',
-        remove: [],
-      }),
-    ]);
-    expect(Number(retention[0]?.snapshots)).toBeGreaterThan(0);
-    const text = await covey('node2', 'volumes', appWithoutSlave.name, '--retention');
-    expect(text.stdout).toMatch(new RegExp(`^${localVolume} +node1 +5m:1h +\\d+ +0$`, 'm'));
   });
 });

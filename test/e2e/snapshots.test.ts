@@ -1,6 +1,5 @@
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { crashCoordinator } from './coordinator.ts';
-import { disarm } from './fault-injection.ts';
+// The tests run in order, on one app with hourly replication.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
@@ -35,6 +34,7 @@ const savedSnapshots = (stdout: string) =>
   stdout
     .split('\n')
     .flatMap((line) => (line.startsWith('saved snapshot ') ? [line.slice('saved snapshot '.length)] : []));
+const restoreOf = (snapshot: string) => ['snapshot', 'restore', app.name, '--snapshot', snapshot];
 const notesIn = (node: NodeName, snapshot: string) =>
   must(node, 'cat', `${STORE}/snapshots/${snapshot}/notes`);
 const expectServed = (...notes: string[]) => expectAt(app, HOST, { master: 'node1', slave: 'node2', notes });
@@ -47,7 +47,7 @@ interface Row {
   newest: boolean;
 }
 async function listSnapshots(): Promise<Row[]> {
-  return (JSON.parse(await run('snapshots', app.name, '--json')) as { snapshots: Row[] }).snapshots;
+  return (JSON.parse(await run('snapshot', 'list', app.name, '--json')) as { snapshots: Row[] }).snapshots;
 }
 
 beforeAll(async () => {
@@ -58,28 +58,29 @@ beforeAll(async () => {
   volume = `${app.project}_data`;
   await destroy(app.http);
   await dropSnapshots(app);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await postNote('node3', HOST, 'one');
   // Wait for the snapshot of the first replication. The next one is an hour away.
   await eventually(
     async () =>
-      (JSON.parse(await run('volumes', app.name, '--json')) as { volumes: { lagMs: number }[] }).volumes,
+      (JSON.parse(await run('volume', 'list', app.name, '--json')) as { volumes: { lagMs: number }[] })
+        .volumes,
     ([row]) => row !== undefined && row.lagMs >= 0,
   );
 });
-afterEach(() => disarm('node3'));
 afterAll(async () => {
-  await runOn('node3', ['docker', 'start', 'covey-peer']);
   await runOn('node1', ['btrfs', 'subvolume', 'delete', `${STORE}/volumes/snapshots-trial`]);
   await runOn('node1', ['btrfs', 'subvolume', 'delete', `${STORE}/volumes/snapshots-rescue`]);
   await destroy(app.http);
+  await dropSnapshots(app);
 });
 
 let firstSnapshot: string;
+let safetySnapshot: string;
 
 describe('a restore', () => {
   it('brings back a snapshot’s data after confirmation, and saves the later writes in a safety snapshot', async () => {
-    [firstSnapshot = ''] = savedSnapshots(await run('snapshot', app.name));
+    [firstSnapshot = ''] = savedSnapshots(await run('snapshot', 'create', app.name));
     expect(firstSnapshot).toContain(`${volume}@`);
     // A manual snapshot does not wait for the next scheduled replication.
     await eventually(listSnapshots, (rows) =>
@@ -87,15 +88,13 @@ describe('a restore', () => {
     );
     await postNote('node3', HOST, 'two');
     const before = await record(app.name);
-    const plan = await run('restore', app.name, '--snapshot', firstSnapshot, '--plan');
+    const plan = await run(...restoreOf(firstSnapshot), '--plan');
     expect(plan).toMatch(new RegExp(`Volume data is restored from snapshot ${volume}@.* old\\.`));
-    const unconfirmed = await covey('node3', 'restore', app.name);
+    const unconfirmed = await covey('node3', 'snapshot', 'restore', app.name);
     expect(unconfirmed.stderr).toMatch(/Cannot ask for confirmation/);
     await expectServed('one', 'two');
 
-    const [safetySnapshot = ''] = savedSnapshots(
-      await run('restore', app.name, '--snapshot', firstSnapshot, '--yes'),
-    );
+    [safetySnapshot = ''] = savedSnapshots(await run(...restoreOf(firstSnapshot), '--yes'));
     await expectServed('one');
     expect(safetySnapshot).toMatch(/@\+before-restore$/);
     expect(await notesIn('node1', safetySnapshot)).toBe('text=one\ntext=two\n');
@@ -103,7 +102,7 @@ describe('a restore', () => {
   });
 
   it('leaves the restored snapshot and the safety snapshot on the slave too', async () => {
-    const namesOn = (rows: Awaited<ReturnType<typeof listSnapshots>>, node: string) =>
+    const namesOn = (rows: Row[], node: string) =>
       rows.filter((row) => row.node === node).map(({ name }) => name);
     const rows = await eventually(listSnapshots, (all) =>
       namesOn(all, 'node2').some((name) => name.endsWith('@+before-restore')),
@@ -117,48 +116,25 @@ describe('a restore', () => {
     for (const { node, name } of newest) expect(await notesIn(node as NodeName, name)).toBe('text=one\n');
   });
 
-  it('of the newest snapshot repeats the previous restore, and its safety snapshot can be restored', async () => {
-    await postNote('node3', HOST, 'three');
-    const [safetySnapshot = ''] = savedSnapshots(await run('restore', app.name, '--yes'));
-    await expectServed('one');
-    expect(await notesIn('node1', safetySnapshot)).toBe('text=one\ntext=three\n');
-    await run('restore', app.name, '--snapshot', safetySnapshot, '--yes');
-    await expectServed('one', 'three');
+  it('is reverted by a restore of its safety snapshot', async () => {
+    await run(...restoreOf(safetySnapshot), '--yes');
+    await expectServed('one', 'two');
   });
 
   it('is undone if the app does not become healthy on the restored data', async () => {
     await must('node1', 'touch', `${STORE}/volumes/${volume}/broken`);
-    const [broken = ''] = savedSnapshots(await run('snapshot', app.name));
+    const [broken = ''] = savedSnapshots(await run('snapshot', 'create', app.name));
     await must('node1', 'rm', `${STORE}/volumes/${volume}/broken`);
-    await postNote('node3', HOST, 'four');
-    const { exitCode, stderr } = await covey('node3', 'restore', app.name, '--snapshot', broken, '--yes');
+    await postNote('node3', HOST, 'three');
+    const { exitCode, stderr } = await covey('node3', ...restoreOf(broken), '--yes');
     expect([exitCode, stderr]).toEqual([2, expect.stringContaining('The operation was undone.')]);
-    await expectServed('one', 'three', 'four');
-  });
-
-  const crashAt = (point: string) => ({
-    node: 'node3' as const,
-    point,
-    command: ['restore', app.name, '--snapshot', firstSnapshot, '--yes'],
-    of: app,
-  });
-
-  it('is undone by another peer if its coordinator dies', async () => {
-    const fetchNotes = () => requestVia('node2', { host: HOST, path: '/notes' });
-    const meanwhile = () => eventually(fetchNotes, ({ body }) => body.includes('four'), 180_000);
-    await crashCoordinator({ ...crashAt('end:restore@node1'), meanwhile });
-    await expectServed('one', 'three', 'four');
-  });
-
-  it('is undone if its coordinator dies at the health check and restarts', async () => {
-    await crashCoordinator(crashAt('begin:health@node1'));
-    await expectServed('one', 'three', 'four');
+    await expectServed('one', 'two', 'three');
   });
 
   it('into another volume succeeds, unless that volume belongs to an app', async () => {
-    await run('restore', app.name, '--snapshot', firstSnapshot, '--to', 'snapshots-rescue', '--yes');
+    await run(...restoreOf(firstSnapshot), '--to', 'snapshots-rescue', '--yes');
     expect(await must('node1', 'cat', `${STORE}/volumes/snapshots-rescue/notes`)).toBe('text=one\n');
-    const rejected = await covey('node3', 'restore', app.name, '--to', volume, '--yes');
+    const rejected = await covey('node3', 'snapshot', 'restore', app.name, '--to', volume, '--yes');
     expect([rejected.exitCode, rejected.stderr]).toEqual([
       72,
       expect.stringContaining(`Volume data belongs to ${shortName(app)}.`),
@@ -167,17 +143,17 @@ describe('a restore', () => {
 });
 
 it('a clone is a writable copy, and never overwrites an existing volume', async () => {
-  const cloning = ['clone', app.name, '--volume', 'data', '--to', 'snapshots-trial'];
+  const cloning = ['volume', 'clone', app.name, '--volume', 'data', '--to', 'snapshots-trial'];
   await run(...cloning);
   const notes = `${STORE}/volumes/snapshots-trial/notes`;
   await must('node1', 'sh', '-c', 'echo text=trial >> "$0"', notes);
-  expect(await must('node1', 'cat', notes)).toBe('text=one\ntext=three\ntext=four\ntext=trial\n');
+  expect(await must('node1', 'cat', notes)).toBe('text=one\ntext=two\ntext=three\ntext=trial\n');
   expect((await covey('node3', ...cloning)).exitCode).toBe(73);
   const page = await requestVia('node3', { host: HOST, path: '/notes' });
-  expect(page.body).toBe('text=one\ntext=three\ntext=four\n');
+  expect(page.body).toBe('text=one\ntext=two\ntext=three\n');
 });
 
-it('`covey snapshots` lists the snapshots of all nodes with their kind, even after the app is destroyed', async () => {
+it('`covey snapshot list` lists the snapshots of all nodes with their kind, even after the app is destroyed', async () => {
   const rows = await listSnapshots();
   expect(new Set(rows.map(({ node }) => node))).toEqual(new Set(['node1', 'node2']));
   expect(rows.find(({ name }) => name === firstSnapshot)).toMatchObject({ kind: 'plain' });

@@ -1,10 +1,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
 import { postNote, resourcesOn } from '../e2e/placement.ts';
 import {
   composeFile,
   covey,
   deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
   type PublishedApp,
@@ -23,10 +25,15 @@ beforeAll(async () => {
   const compose = composeFile(HOST).replace(driver, `${driver}    labels: { covey.replicate: 5s }\n`);
   app = await publish('lost-volume', { compose });
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await postNote('node2', HOST, 'one');
 });
-afterAll(() => destroy(app.http));
+afterAll(async () => {
+  await must('node1', 'docker', 'start', 'covey-peer');
+  await waitUntilHealthy('node1');
+  await destroy(app.http);
+  await dropSnapshots(app);
+});
 
 /** Starts the peer of node1, and returns its message about the lost volume once it has logged that. */
 async function startPeerWithout(volume: string): Promise<string> {
@@ -51,7 +58,7 @@ it('an app whose volume is lost is not started without its data, and starts once
   const message = await startPeerWithout(volume);
   for (const master of ['node1', 'node3']) {
     const { exitCode, stderr } = await covey(
-      ...['node3', 'deploy', app.http, 'master', '--master', master, '--slave', 'node2', '--wait'],
+      ...['node3', 'app', 'deploy', app.http, 'master', '--master', master, '--replica', 'node2', '--wait'],
     );
     expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining(message)]);
     expect(stderr).toContain('the replica on node2');
@@ -71,8 +78,8 @@ it("a lost volume without a snapshot on its master is restored from the slave's 
   const volume = `${app.project}_data`;
   await postNote('node2', HOST, 'two');
   await eventually(
-    () => must('node2', 'sh', '-c', 'cat "$0"/snapshots/"$1"@*/notes', STORE, volume),
-    (notes) => notes.includes('text=two'),
+    () => runOn('node2', ['sh', '-c', 'cat "$0"/snapshots/"$1"@*/notes', STORE, volume]),
+    ({ stdout }) => stdout.includes('text=two'),
   );
   await must('node1', 'docker', 'kill', 'covey-peer');
   await must('node1', 'docker', 'rm', '--force', `${app.project}-web-1`);
