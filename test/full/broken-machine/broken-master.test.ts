@@ -23,3 +23,6 @@ it('announces a failover while Docker is stopped, and starts the app on its mast
 
 it('hands the app over with its last write if the store hangs, and reports the node', () =>
   app.expectReportedHandover('the store hangs', faults.hangStore));
+
+it('fails over if Docker crashes with all containers', () =>
+  app.expectFailover('Docker crashes', faults.crashDocker));

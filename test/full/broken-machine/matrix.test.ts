@@ -46,10 +46,8 @@ it.each<[string, Fault]>([
   app.expectReportedHandover(title, fault),
 );
 
-it.each<[string, Fault]>([
-  ['Docker crashes with all containers', faults.crashDocker],
-  ['the peer keeps crashing', (node) => faults.crashPeerRepeatedly(node, 4)],
-])('fails over if %s', (title, fault) => app.expectFailover(title, fault));
+it('fails over if the peer keeps crashing', () =>
+  app.expectFailover('the peer keeps crashing', (node) => faults.crashPeerRepeatedly(node, 4)));
 
 it('fails over with the last write 5 minutes after Docker was stopped', { timeout: 600_000 }, async () => {
   const { slave } = await app.stopDockerAfterWrite();
