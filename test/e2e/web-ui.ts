@@ -5,7 +5,7 @@ import { must } from './support.ts';
 /** Creates a user, and returns a token for them. */
 export async function createUserToken(name: string, ...options: string[]): Promise<string> {
   await must('node1', 'covey', 'user', 'add', name, ...options);
-  return (await must('node1', 'covey', 'token', 'add', name)).trim();
+  return (await must('node1', 'covey', 'user', 'token', 'add', name)).trim();
 }
 
 export type WebUi = Awaited<ReturnType<typeof openWebUi>>;

@@ -4,13 +4,17 @@ import { ensureImages } from '../../lab/host/images.ts';
 import { copyImageToMachines } from '../../lab/lab.ts';
 import { digest, images } from '../../lab/settings.ts';
 
+const GUESTBOOK = '../../examples/guestbook';
+
 /**
  * The images, by the directory that contains their `image/`. They have the official names, because
  * covey recognizes some programs by name, and a tag that no registry has. `base` is the lab image in
- * the Dockerfile's FROM line. A variant names the `directory` and its build arguments.
+ * the Dockerfile's FROM line. An image may name another `directory` to build, and build arguments.
  */
 const IMAGES = {
   django: { tag: 'python:3-covey-lab', base: images.trixie },
+  'guestbook-db': { tag: 'guestbook-db:covey-lab', base: images.trixie, directory: `${GUESTBOOK}/db` },
+  'guestbook-web': { tag: 'guestbook-web:covey-lab', base: images.trixie, directory: `${GUESTBOOK}/web` },
   mariadb: { tag: 'mariadb:11-covey-lab', base: images.trixie },
   miniflux: { tag: 'miniflux/miniflux:covey-lab', base: images.trixie },
   mosquitto: { tag: 'eclipse-mosquitto:covey-lab', base: images.trixie },
@@ -19,13 +23,13 @@ const IMAGES = {
   'postgres-15': {
     tag: 'postgres:15-covey-lab',
     base: images.bookworm,
-    directory: 'postgres',
+    directory: 'postgres/image',
     args: { BASE: images.bookworm, MAJOR: '15' },
   },
   'postgres-18': {
     tag: 'postgres:18-covey-lab',
     base: images.forky,
-    directory: 'postgres',
+    directory: 'postgres/image',
     args: {
       BASE: images.forky,
       MAJOR: '18',
@@ -51,8 +55,8 @@ export type RealApp = keyof typeof IMAGES_OF_APP;
 
 /** Builds an image on the host, unless its context and its base are unchanged. Returns its tag. */
 export async function ensureImage(name: ImageName): Promise<string> {
-  const { tag, base, directory, args } = { directory: name, args: {}, ...IMAGES[name] };
-  const context = join(import.meta.dirname, directory, 'image');
+  const { tag, base, directory, args } = { directory: `${name}/image`, args: {}, ...IMAGES[name] };
+  const context = join(import.meta.dirname, directory);
   const baseId = (await ensureImages(() => undefined, undefined, base)).get(base);
   const recipe = digest(await directoryDigest(context), baseId ?? '', ...Object.values<string>(args));
   if ((await localImage(tag))?.recipe !== recipe) await build({ tag, recipe, context, args });

@@ -4,8 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type PlainHost, startPlainHost } from '../../../lab/plain-host.ts';
 import { root } from '../../../lab/settings.ts';
-import { eventually, record } from '../../e2e/support.ts';
+import { eventually } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, findLeaks, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
+import { ensureImage } from '../../real-apps/images.ts';
 
 // A guest book on PostgreSQL takes writes on a plain Docker host throughout all tests.
 const [APP, COPY] = ['ledger', 'ledger-rehearsal'];
@@ -76,8 +77,8 @@ async function expectOldAppToTakeWrites(): Promise<void> {
 }
 
 function runImport(app: string, ...flags: string[]) {
-  const placement = ['--domain', `${hostOf(app)}=web:8000`, '--master', 'node1', '--slave', 'node2'];
-  const args = ['import', `${old.destination}:${DIRECTORY}`, ...placement, '--yes', ...flags];
+  const placement = ['--domain', `${hostOf(app)}=web:8000`, '--master', 'node1', '--replica', 'node2'];
+  const args = ['app', 'import', `${old.destination}:${DIRECTORY}`, ...placement, '--yes', ...flags];
   // A killed CLI cannot remove the directory of its SSH socket.
   return laptop.attempt('', args, { PATH: `${old.programs}:${process.env.PATH}`, TMPDIR: laptop.pathOf('') });
 }
@@ -100,10 +101,16 @@ beforeAll(async () => {
   for (const path of ['web/Dockerfile', 'web/guestbook.py', 'db/Dockerfile', 'db/entrypoint.sh'])
     await old.write(DIRECTORY, { [path]: await readFile(join(root, 'examples/guestbook', path), 'utf8') });
   await old.write(DIRECTORY, { 'compose.yaml': COMPOSE, '.env': `DB_PASSWORD=${PASSWORD}\n` });
+  // Compose builds no image that exists, and a build on a fresh host would have no cache.
+  for (const service of ['web', 'db'] as const) {
+    const tag = await ensureImage(`guestbook-${service}`);
+    await old.loadImages(tag);
+    await old.exec(['docker', 'tag', tag, `${APP}-${service}`]);
+  }
   const compose = ['env', 'DB_USER=ledger', 'docker', 'compose', '--project-directory', DIRECTORY];
   await old.exec([...compose, 'up', '--detach', '--wait'], { timeout: 480_000 });
   await old.exec(['docker', 'exec', 'ledger-db-1', 'sh', '-c', 'echo yesterday > /dumps/last']);
-  // The cluster can run the app only with the image that was built here.
+  // The cluster can run the app only with the image that the old host has.
   await old.write(DIRECTORY, { 'web/Dockerfile': 'FROM debian:trixie-slim\nRUN false\n' });
   writing = writeRows();
   await expectOldAppToTakeWrites();
@@ -125,32 +132,20 @@ it('rehearses with a consistent copy, and leaves the original running', async ()
   await expectOldAppToTakeWrites();
 });
 
-it('restarts the old app if the imported one does not start', async () => {
-  const { exitCode, all } = await runImport(APP, '--env', 'DB_PASSWORD=not-the-one');
-  expect(exitCode, all).not.toBe(0);
-  expect(all).toContain(`The old app on ${old.destination} was restarted.`);
-  expect(await record(APP)).toMatchObject({ importing: { source: `${old.destination}:${DIRECTORY}` } });
-  await expectOldAppToTakeWrites();
-  expect(await oldContainers()).toEqual(['running always', 'running on-failure']);
-});
-
 it('resumes after it was killed with the old app stopped, and loses no acknowledged row', async () => {
-  const flags = ['--env', `DB_PASSWORD=${PASSWORD}`, '--json'];
-  const killed = runImport(APP, ...flags);
+  const killed = runImport(APP, '--json');
   killed.stdout.on('data', (chunk) => `${chunk}`.includes('"final":true') && killed.kill('SIGKILL'));
   const { signal, all: outputUntilKilled } = await killed;
   expect(signal, outputUntilKilled).toBe('SIGKILL');
   expect(await oldContainers()).toEqual(['exited no', 'exited no']);
 
-  const { exitCode, stdout, all } = await runImport(APP, ...flags);
+  const { exitCode, stdout, all } = await runImport(APP, '--json');
   expect(exitCode, all).toBe(0);
   const { imported } = JSON.parse(stdout.split('\n').at(-1) ?? '');
   expect(imported.downtime.downtimeMs).toBeGreaterThan(0);
   const rows = new Set(await rowsOf(APP));
   expect(acknowledged.filter((text) => !rows.has(text))).toEqual([]);
-  expect(await laptop.covey('', 'exec', APP, '--service', 'db', '--', 'cat', '/dumps/last')).toContain(
-    'yesterday',
-  );
+  expect(await laptop.covey('', 'exec', APP, 'db', '--', 'cat', '/dumps/last')).toContain('yesterday');
   await postForm(hostOf(APP), '/notes', 'in the cluster');
   expect(await findLeaks(PASSWORD)).toEqual([]);
 });

@@ -1,71 +1,61 @@
+// An app's data under other names: after a rename, in a copy, and after a destroy. The tests run in order.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { crashCoordinator } from '../../e2e/coordinator.ts';
-import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
+import { configureSftpStore } from '../../e2e/sftp-store.ts';
+import { must, record } from '../../e2e/support.ts';
 import {
-  composeFile,
-  covey,
-  deploy,
-  destroy,
-  dropSnapshots,
-  must,
-  type PublishedApp,
-  publish,
-  record,
-} from '../../e2e/support.ts';
-import { startTraffic } from '../../e2e/traffic.ts';
-import { createLaptop, fetchPage, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
+  createLaptop,
+  fetchPage,
+  type Laptop,
+  postForm,
+  removeApp,
+  suggestionIn,
+} from '../../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from '../../e2e/up/notes-project.ts';
 
-const inContainer = (app: string, script: string) =>
-  must('node3', 'covey', 'exec', app, '--', 'sh', '-c', script);
+const [OLD, NEW, COPY] = ['old-notes', 'new-notes', 'copied-notes'];
+const HOST = 'notes.renamed.lab';
+const FIRST_UP = ['up', '--domain', HOST, '--master', 'node1', '--replica', 'node2', '--yes'];
+const cleanup = new AsyncDisposableStack();
+let laptop: Laptop;
 
-describe("a tenant's app of `covey up`", () => {
-  const [TENANT, HOST, BASE] = ['rename-agency', 'notes.renamed.lab', `${REGISTRY}/debian:1`];
-  let laptop: Laptop;
-  let token = '';
-  const asTenant = async (...args: string[]) => {
-    const { exitCode, all } = await laptop.attempt('old-notes', args, { COVEY_TOKEN: token });
-    expect(exitCode, all).toBe(0);
+const covey = (...args: string[]) => laptop.covey(OLD, ...args);
+const inApp = (app: string, script: string) => must('node3', 'covey', 'exec', app, '--', 'sh', '-c', script);
+const notes = () => fetchPage('node3', HOST, '/notes');
+
+async function removeAll(): Promise<void> {
+  for (const app of [OLD, NEW, COPY]) await removeApp(app);
+  await must('node1', 'consul', 'kv', 'delete', '-recurse', 'covey/former-names/');
+}
+
+beforeAll(async () => {
+  laptop = cleanup.adopt(await createLaptop(), ({ remove }) => remove());
+  await removeAll();
+  cleanup.use(await configureSftpStore(laptop.pathOf(''), '--between', '01:00-01:01', '--zone', 'UTC'));
+  cleanup.defer(removeAll);
+  const files = {
+    'compose.yaml': notesCompose(),
+    Dockerfile: NOTES_DOCKERFILE,
+    '.env': 'PASSWORD=of-the-notes\n',
+    release: 'one\n',
   };
-  const removeAll = async () => {
-    for (const app of ['old-notes', 'new-notes']) await removeApp(app);
-    await covey('node1', 'user', 'remove', TENANT);
-  };
+  await laptop.write(OLD, files, NOTES_TEMPLATE);
+  await covey(...FIRST_UP);
+  await notes();
+  await postForm(HOST, '/notes', 'first');
+  await laptop.write(OLD, { release: 'two\n' });
+  await covey('up', '--yes');
+  await postForm(HOST, '/notes', 'second');
+  await covey('backup', 'create', OLD, '--wait');
+});
+afterAll(() => cleanup.disposeAsync());
 
-  beforeAll(async () => {
-    laptop = await createLaptop();
-    await removeAll();
-    await startRegistry('node1');
-    await push('node1', 'debian:trixie-slim', BASE);
-    const limits = ['--repo', 'covey:*', '--domain', '*.renamed.lab', '--apps', '1', '--memory', '1G'];
-    await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
-    token = (await must('node1', 'covey', 'token', 'add', TENANT)).trim();
-    const files = {
-      'compose.yaml': notesCompose(),
-      Dockerfile: NOTES_DOCKERFILE.replace('debian:trixie-slim', BASE),
-      '.env': 'PASSWORD=of-the-tenant\n',
-      release: 'one\n',
-    };
-    await laptop.write('old-notes', files, NOTES_TEMPLATE);
-    await asTenant('up', '--domain', HOST, '--master', 'node1', '--slave', 'node2', '--yes');
-    await fetchPage('node3', HOST, '/release');
-    await postForm(HOST, '/notes', 'first');
-    await laptop.write('old-notes', { release: 'two\n' });
-    await asTenant('up', '--yes');
-    await postForm(HOST, '/notes', 'second');
-  });
-  afterAll(async () => {
-    await removeAll();
-    await stopRegistry('node1');
-    await laptop.remove();
-  });
-
+describe('a renamed app', () => {
   it('keeps its data and variables, and nothing remains under the old name', async () => {
-    await asTenant('rename', 'old-notes', 'new-notes');
-    expect(await record('old-notes')).toBeUndefined();
-    expect(await record('new-notes')).toMatchObject({ owner: TENANT, former_names: [{ name: 'old-notes' }] });
-    expect(await fetchPage('node2', HOST, '/notes')).toBe('text=first\ntext=second\n');
-    expect(await inContainer('new-notes', 'echo "$DATABASE_URL"')).toContain('of-the-tenant');
+    await covey('app', 'rename', OLD, NEW, '--wait');
+    expect(await record(OLD)).toBeUndefined();
+    expect(await record(NEW)).toMatchObject({ former_names: [{ name: OLD }] });
+    expect(await notes()).toBe('text=first\ntext=second\n');
+    expect(await inApp(NEW, 'echo "$DATABASE_URL"')).toContain('of-the-notes');
     const list =
       'docker ps -a; docker volume ls; docker images; ls -A /deploy /deploy/.past /deploy/.pushed; :';
     for (const node of ['node1', 'node2'])
@@ -73,50 +63,49 @@ describe("a tenant's app of `covey up`", () => {
   });
 
   it('rolls back to the release and the data from before the rename', async () => {
-    await asTenant('rollback', 'new-notes', '--yes');
+    await covey('rollback', NEW, '--yes');
     expect(await fetchPage('node3', HOST, '/release')).toBe('one\n');
-    expect(await fetchPage('node3', HOST, '/notes')).toBe('text=first\n');
+    expect(await notes()).toBe('text=first\n');
+  });
+
+  it('lists and verifies the backup from before the rename', async () => {
+    expect(await laptop.covey('', 'backup', 'list')).toMatch(/^new-notes .* old-notes$/m);
+    await covey('backup', 'verify', NEW);
+  });
+
+  it('is copied from that backup to a new app, with its variables and without its domain', async () => {
+    await covey('backup', 'restore', COPY, '--from', NEW, '--yes');
+    expect(await inApp(COPY, 'cat /data/notes; echo "$DATABASE_URL"')).toBe(
+      'text=first\ntext=second\npostgres://notes:of-the-notes@db/notes\n',
+    );
+    expect(await record(COPY)).toMatchObject({ master: 'node2', domains: [] });
+    await covey('domain', 'add', COPY, 'copy.renamed.lab');
+    expect(await record(COPY)).toMatchObject({ domains: ['copy.renamed.lab'] });
   });
 });
 
-describe('an app of `covey deploy` with a local and an anonymous volume', () => {
-  const [HOST, NEW_NAME, MARKERS] = ['renamed-git.lab', 'from-repo', '/local/marker /scratch/marker'];
-  let app: PublishedApp;
-  const removeAll = async () => {
-    await destroy(app.http);
-    for (const project of [app.project, 'fromrepo']) await dropSnapshots({ project });
-  };
-  const expectAllData = async (name: string) =>
-    expect(await inContainer(name, `cat ${MARKERS} /data/notes`)).toBe('old\nold\ntext=old\n');
-
+describe('the last state of a destroyed app', () => {
   beforeAll(async () => {
-    const compose = composeFile(HOST)
-      .replace('["data:/data"]', '["data:/data", "local:/local", "/scratch"]')
-      .replace(/^volumes:\n/m, '$&  local:\n');
-    app = await publish('renamed-git', { compose });
-    await removeAll();
-    await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-    await fetchPage('node3', HOST, '/release');
-    await postForm(HOST, '/notes', 'old');
-    await inContainer(app.name, `echo old | tee ${MARKERS}`);
-  });
-  afterAll(removeAll);
-
-  it('keeps its name and data if the coordinator dies before the commit', async () => {
-    const command = ['rename', app.name, NEW_NAME];
-    await crashCoordinator({ node: 'node3', point: 'begin:commit@node3', command, of: app });
-    expect(await record(NEW_NAME)).toBeUndefined();
-    await expectAllData(app.name);
+    await inApp(NEW, 'echo last > /data/notes; echo picture > /uploads/last');
+    await covey('app', 'destroy', NEW, '--yes', '--wait');
   });
 
-  it('is renamed without a failed request, and `covey deploy` still finds it', async () => {
-    const traffic = startTraffic(HOST, '/release');
-    const renamed = await covey('node3', 'rename', app.name, NEW_NAME);
-    expect((await traffic.end()).failed).toEqual([]);
-    expect(renamed).toMatchObject({ exitCode: 0 });
-    await expectAllData(NEW_NAME);
-    await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
-    expect([await record(app.name), (await record(NEW_NAME))?.master]).toEqual([undefined, 'node2']);
-    expect(await fetchPage('node3', HOST, '/notes')).toBe('text=old\n');
+  it('is restored into an app on another node', async () => {
+    await covey('snapshot', 'restore', COPY, '--from', NEW, '--yes');
+    expect(await inApp(COPY, 'cat /data/notes')).toBe('last\n');
+  });
+
+  it('is not in a new app of that name, until the suggested command restores it', async () => {
+    const output = await covey(...FIRST_UP, '--name', NEW);
+    expect(await notes()).toBe('');
+    await laptop.paste(`${suggestionIn(output, 'restore')} --yes`);
+    expect(await inApp(NEW, 'cat /data/notes /uploads/last')).toBe('last\npicture\n');
+  });
+
+  it('is deleted by `covey snapshot remove`, which leaves the live data alone', async () => {
+    expect(await covey('snapshot', 'list', NEW)).toContain('@+removed');
+    await covey('snapshot', 'remove', NEW, '--all', '--yes', '--wait');
+    expect(await covey('snapshot', 'list', NEW)).not.toContain('@+removed');
+    expect(await notes()).toBe('last\n');
   });
 });

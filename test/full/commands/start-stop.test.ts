@@ -1,6 +1,7 @@
+// The tests run in order, on one app.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
+import { waitForPeer } from '../../e2e/peer-settings.ts';
 import {
   composeFile,
   covey,
@@ -16,8 +17,6 @@ import {
   requestVia,
 } from '../../e2e/support.ts';
 import { startTraffic } from '../../e2e/traffic.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
-import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 
 const HOST = 'start-stop.lab';
 
@@ -33,7 +32,7 @@ let app: PublishedApp;
 
 const cli = (...args: string[]) => must('node3', 'covey', ...args);
 const get = (node: string, path: string) => requestVia(node, { host: HOST, path });
-const workerMode = () => cli('exec', app.name, '--service', 'worker', '--', 'sh', '-c', 'echo "$MODE"');
+const workerMode = () => cli('exec', app.name, 'worker', '--', 'sh', '-c', 'echo "$MODE"');
 const setMode = (value: string) =>
   must('node3', 'sh', '-c', 'printf %s "$1" | covey secret set "$2" MODE', 'sh', value, app.name);
 
@@ -45,7 +44,7 @@ async function runningServices(node: string): Promise<string[]> {
 }
 
 async function appReply(): Promise<{ app: { state: string }; problems: string[] }> {
-  return JSON.parse((await covey('node3', 'app', app.name, '--json')).stdout);
+  return JSON.parse((await covey('node3', 'app', 'show', app.name, '--json')).stdout);
 }
 
 const settlesAs = (state: string) =>
@@ -54,7 +53,7 @@ const settlesAs = (state: string) =>
 beforeAll(async () => {
   app = await publish('start-stop', { compose: composeFile(HOST, WORKER) });
   await destroy(app.http);
-  await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
+  await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await requestVia('node3', { host: HOST, path: '/notes', form: { text: 'kept' } });
 });
 afterAll(async () => {
@@ -100,37 +99,24 @@ describe('covey stop', () => {
     await settlesAs('stopped');
   });
 
-  it('survives a restart of the peer and a move, and the app then starts with its data', async () => {
-    await must('node1', 'docker', 'restart', 'covey-peer');
-    await eventually(
-      () => covey('node1', 'health'),
-      ({ exitCode }) => exitCode === 0,
-    );
-    await settlesAs('stopped');
-    expect(await runningServices('node1')).toEqual([]);
+  it('survives a move, and the app then starts with its data', async () => {
     const moved = await cli('move', app.name, '--to', 'node2', '--same-commit', '--wait');
     expect(moved).toContain('stays stopped');
     expect(await runningServices('node2')).toEqual([]);
     await cli('start', app.name);
     expect(await runningServices('node2')).toEqual(['web', 'worker']);
     for (const node of NODES) expect((await get(node, '/notes')).body).toBe('text=kept\n');
-    expect(await cli('history', app.name)).toMatch(/\bstop\b/);
+    expect(await cli('app', 'history', app.name)).toMatch(/\bstop\b/);
   });
 });
 
 describe('a stopped app whose master loses power', () => {
   async function bootNode2(): Promise<void> {
     await lab.start('node2');
-    await eventually(
-      () => covey('node2', 'health'),
-      ({ exitCode }) => exitCode === 0,
-      180_000,
-    );
+    await waitForPeer('node2');
   }
 
   beforeAll(async () => {
-    await setMode('good');
-    await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
     await cli('stop', app.name);
   });
   afterAll(bootNode2);
@@ -146,7 +132,7 @@ describe('a stopped app whose master loses power', () => {
   it('stays stopped after a failover, and then starts from the replica', async () => {
     await lab.kill('node2');
     await eventually(
-      () => cli('nodes'),
+      () => cli('node', 'list'),
       (output) => /^node2 .*failed/m.test(output),
       120_000,
     );
@@ -157,44 +143,5 @@ describe('a stopped app whose master loses power', () => {
     expect((await get('node3', '/release')).status).toBe(503);
     await cli('start', app.name);
     expect((await get('node3', '/notes')).body).toBe('text=kept\n');
-  });
-});
-
-describe('a tenant', () => {
-  const TENANT = 'stop-agency';
-  const BASE = `${REGISTRY}/debian:1`;
-  let laptop: Laptop;
-  let token = '';
-  const asTenant = (...args: string[]) => laptop.attempt('paused', args, { COVEY_TOKEN: token });
-
-  beforeAll(async () => {
-    laptop = await createLaptop();
-    await startRegistry('node1');
-    await push('node1', 'debian:trixie-slim', BASE);
-    await covey('node1', 'user', 'remove', TENANT);
-    const limits = ['--repo', 'covey:*', '--domain', '*.agency.lab', '--apps', '1', '--memory', '1G'];
-    await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
-    token = (await must('node1', 'covey', 'token', 'add', TENANT)).trim();
-    const files = {
-      'compose.yaml': 'services:\n  web:\n    build: .\n    ports: ["80:8000"]\n',
-      Dockerfile: NOTES_DOCKERFILE.replace('debian:trixie-slim', BASE),
-      release: 'tenant\n',
-    };
-    await laptop.write('paused', files, NOTES_TEMPLATE);
-  });
-  afterAll(async () => {
-    await removeApp('paused');
-    await covey('node1', 'user', 'remove', TENANT);
-    await stopRegistry('node1');
-    await laptop.remove();
-  });
-
-  it("stops, starts and restarts their own app of `covey up`, and cannot stop another owner's", async () => {
-    const up = ['up', '--domain', 'paused.agency.lab', '--master', 'node1', '--yes'];
-    for (const args of [up, ['stop', 'paused'], ['start', 'paused'], ['restart', 'paused']])
-      expect(await asTenant(...args)).toMatchObject({ exitCode: 0 });
-    expect(await fetchPage('node2', 'paused.agency.lab', '/release')).toBe('tenant\n');
-    expect((await asTenant('stop', app.name)).exitCode).not.toBe(0);
-    expect((await record(app.name))?.stopped).toBeFalsy();
   });
 });

@@ -25,7 +25,7 @@ let preview: PublishedApp;
 
 const cli = (...args: string[]) => must('node1', 'covey', ...args);
 const cliAs = async (user: string, ...args: string[]) =>
-  must('node1', 'env', `COVEY_TOKEN=${(await cli('token', 'add', user)).trim()}`, 'covey', ...args);
+  must('node1', 'env', `COVEY_TOKEN=${(await cli('user', 'token', 'add', user)).trim()}`, 'covey', ...args);
 const problems = async (): Promise<Record<string, string>[]> =>
   JSON.parse((await covey('node1', 'status', '--json')).stdout).details;
 const commandIn = (text = '') => /`(.+?)`/.exec(text)?.[1] ?? 'false';
@@ -52,8 +52,8 @@ beforeAll(async () => {
   await cli('user', 'add', TENANT, '--role', 'tenant', '--repo', app.http, ...domains);
   await cli('user', 'add', OPERATOR, '--role', 'operator');
   // As version 0.3.0 left them: an app of the tenant, and an operator's preview without an owner.
-  await cli('deploy', app.http, 'master', '--master', 'node1');
-  await cliAs(OPERATOR, 'preview', app.name, 'cart');
+  await cli('app', 'deploy', app.http, 'master', '--master', 'node1');
+  await cliAs(OPERATOR, 'app', 'preview', app.name, 'cart');
   const owned = JSON.stringify({ ...(await record(app.name)), owner: TENANT });
   await must('node1', 'consul', 'kv', 'put', `app/${app.name}`, owned);
 });
@@ -63,7 +63,7 @@ afterAll(async () => {
 });
 
 it("applies the tenant policy to an operator's new preview of an app without settings", async () => {
-  const { exitCode, stderr } = await covey('node1', 'preview', app.name, 'root');
+  const { exitCode, stderr } = await covey('node1', 'app', 'preview', app.name, 'root');
   expect(exitCode).not.toBe(0);
   expect(stderr).toContain('cap_add');
 });
@@ -90,7 +90,7 @@ it('reports missing firewall rules, with a command that adds them', async () => 
   const notice = async () =>
     (await problems()).find(({ node, subject }) => node === 'node1' && subject === CHECK);
   const finding = async () =>
-    JSON.parse((await covey('node1', 'doctor', 'node1', '--json')).stdout).findings.find(
+    JSON.parse((await covey('node1', 'node', 'doctor', 'node1', '--json')).stdout).findings.find(
       ({ check }: { check: string }) => check === CHECK,
     );
   expect((await eventually(notice, Boolean, 90_000))?.message).toContain("the cloud's metadata service");
