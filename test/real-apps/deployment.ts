@@ -10,7 +10,7 @@ import { loadAppImages, type RealApp } from './images.ts';
 import { createTraffic, type Traffic, type TrafficReport } from './traffic.ts';
 
 /** The flags of the first `covey up`. */
-export const FIRST_PLACEMENT = ['--master', 'node1', '--slave', 'node2', '--yes'];
+export const FIRST_PLACEMENT = ['--master', 'node1', '--replica', 'node2', '--yes'];
 
 const ENV_FILE = `DB_PASSWORD=database-sesame-0815\nSECRET_KEY=key-of-the-lab\nADMIN_PASSWORD=${PASSWORD}\n`;
 

@@ -1,4 +1,4 @@
-// The operations that every real app goes through while its client reads and writes. The tests run
+// The operations that a real app goes through while its client reads and writes. The tests run
 // in order, on one app: it starts on node1, moves to node2, and fails over to node1.
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
@@ -30,7 +30,7 @@ const notesOf = (writes: readonly AcknowledgedWrite[]) => writes.map(({ note }) 
 /** Returns the time of the oldest replica among the app's volumes. */
 export async function replicatedAt(name: string): Promise<number> {
   const { volumes } = volumesSchema.parse(
-    JSON.parse(await must(GATEWAY, 'covey', 'volumes', name, '--json')),
+    JSON.parse(await must(GATEWAY, 'covey', 'volume', 'list', name, '--json')),
   );
   return Math.min(...volumes.map(({ lastReplicatedAt }) => lastReplicatedAt));
 }
@@ -44,7 +44,7 @@ export async function failoverProblems(name: string): Promise<Problem[]> {
 export async function restoreNode(node: string, name: string): Promise<void> {
   await lab.start(node);
   await eventually(
-    () => must(node, 'sh', '-c', 'covey health && ls /var/lib/buttervolume/volumes'),
+    () => must(node, 'sh', '-c', 'covey debug health && ls /var/lib/buttervolume/volumes'),
     (volumes) => !volumes.includes(`${projectOf(name)}_`),
     180_000,
     1_000,

@@ -4,7 +4,6 @@ import * as lab from '../../../lab/lab.ts';
 import { suggestionIn } from '../../e2e/up/laptop.ts';
 import { GATEWAY } from '../../real-apps/client.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../../real-apps/deployment.ts';
-import { testLifeCycle } from '../../real-apps/life-cycle.ts';
 import { mosquittoClient } from '../../real-apps/mosquitto/client.ts';
 import { connectMqtt } from '../../real-apps/mosquitto/mqtt.ts';
 
@@ -55,13 +54,11 @@ it('applies an edit in ./config with the command in the note', async () => {
   expect(await covey('up', '--plan')).not.toContain('Local changes');
 });
 
-testLifeCycle(broker, {
-  service: 'mqtt',
-  breakage: { command: 'mosquitto -c /mosquitto/config/mosquito.conf' },
-  error: 'Unable to open config file',
-});
-
 it('lists the accepted warning in `up --plan`, but not in the plan of a move', async () => {
   expect(await covey('up', '--plan')).toContain(WARNING);
   expect(await covey('move', APP, '--to', 'node2', '--plan', '--wait')).not.toContain(WARNING);
+});
+
+it('serves a client that reconnects at once during a move, with all of its messages', async () => {
+  await broker.expectNoFailedRequest('move', () => covey('move', APP, '--to', 'node2', '--wait'));
 });

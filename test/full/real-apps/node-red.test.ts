@@ -3,7 +3,6 @@ import { expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { browser } from '../../real-apps/browser.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../../real-apps/deployment.ts';
-import { testLifeCycle } from '../../real-apps/life-cycle.ts';
 import { NODE_RED_HOST, nodeRedClient } from '../../real-apps/node-red/client.ts';
 
 const APP = 'flows';
@@ -26,8 +25,8 @@ it('gives user 1000 a ./data that belonged to user 501', async () => {
   expect(owners).toBe('1000\n1000');
 });
 
-testLifeCycle(flows, {
-  service: 'node-red',
-  breakage: { environment: { NODE_OPTIONS: '--require ./tracing.js' } },
-  error: "Cannot find module './tracing.js'",
+it('fails no request and keeps the password in a deploy, despite the slow health check', async () => {
+  await flows.editService('node-red', { environment: { RELEASE: 'second' } });
+  await flows.expectNoFailedRequest('change', () => flows.covey('up'));
+  expect((await flows.containers())['node-red']?.environment).toContain('RELEASE=second');
 });

@@ -21,12 +21,6 @@ function apiOf(site: Browser, token?: string) {
   };
 }
 
-/** Registers a user, and returns their ID. Throws unless homeserver.yaml enables registration. */
-export async function register(site: Browser, username: string): Promise<string> {
-  const request = { username, password: PASSWORD, auth: { type: 'm.login.dummy' } };
-  return sessionSchema.parse(await apiOf(site)(`${API}/register`, request)).user_id;
-}
-
 /** Logs in as a server administrator, and stores notes as messages in a new room. */
 export async function synapseClient(site: Browser, user: string): Promise<AppClient> {
   const login = { type: 'm.login.password', identifier: { type: 'm.id.user', user }, password: PASSWORD };
