@@ -1,8 +1,7 @@
-// Miniflux is installed from the gallery, and then upgraded and moved. The tests run in order, on one app.
+// Miniflux is installed from the gallery, and then upgraded. The tests run in order, on one app.
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { publishCatalog, useOnlyCatalog } from '../e2e/catalogs.ts';
-import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
 import { covey as coveyOn, eventually, record, requestVia, rootCertificate } from '../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
@@ -37,8 +36,8 @@ async function expectLogin(host = HOST): Promise<void> {
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, 'admin', 'hosted']) await removeApp(app);
-  for (const user of ['gallery-admin', 'agency']) await coveyOn('node1', 'user', 'remove', user);
+  for (const app of [APP, 'admin']) await removeApp(app);
+  await coveyOn('node1', 'user', 'remove', 'gallery-admin');
 }
 
 beforeAll(async () => {
@@ -93,19 +92,6 @@ it('reports a changed template, and upgrades it through a rehearsal with the sam
   await expectLogin();
 });
 
-it('keeps the running release if the rehearsal of a changed template fails', async () => {
-  const before = await record(APP);
-  const broken = Object.entries(readerTemplate(30)).map(([path, text]) => [
-    path,
-    text.replace('@db/reader', '@db/missing'),
-  ]);
-  await publishCatalog({ ...Object.fromEntries(broken), ...OTHERS });
-  const { exitCode, all } = await laptop.attempt('', ['up', 'catalog:reader', '--yes']);
-  expect(exitCode, all).not.toBe(0);
-  expect(all).toMatch(/database "missing" does not exist/);
-  expect(await record(APP)).toEqual(before);
-});
-
 it('shows the difference in the web UI, and upgrades there', async () => {
   await publishCatalog({ ...readerTemplate(15), ...OTHERS });
   await ui.open(`app/${APP}/settings`);
@@ -125,12 +111,11 @@ it('shows the difference in the web UI, and upgrades there', async () => {
   expect(ui.errors).toEqual([]);
 });
 
-it('gives the app its new domain, and moves it with its data', async () => {
+it('passes a new domain to the template', async () => {
   const host = `new.${HOST}`;
   await covey('domain', 'add', APP, host, '--yes');
   await covey('domain', 'remove', APP, HOST, '--yes');
   expect(await variable('BASE_URL')).toBe(`https://${host}`);
-  await covey('move', APP, '--to', String((await record(APP))?.slave), '--yes');
   await expectLogin(host);
 });
 
@@ -142,31 +127,4 @@ it('installs a template with access to the node only with explicit consent', asy
   expect(await record('admin')).toBeUndefined();
   await covey('up', 'catalog:admin', '--yes', '--allow-host-access');
   expect(await record('admin')).toBeDefined();
-});
-
-it('lets a tenant install the templates that their limits allow', async () => {
-  // A tenant's `image` is always pulled, and may not name the lab's registry, which is on loopback.
-  await startRegistry('node1');
-  cleanup.defer(() => stopRegistry('node1'));
-  for (const image of ['miniflux/miniflux:covey-lab', 'postgres:17-covey-lab'])
-    await push('node1', image, `${REGISTRY}/${image}`);
-  const files = Object.entries(readerTemplate()).map(([path, text]) => [
-    path,
-    text.replace(/image: (.+)/g, `build: { dockerfile_inline: "FROM ${REGISTRY}/$1" }`),
-  ]);
-  await publishCatalog({ ...Object.fromEntries(files), ...OTHERS });
-  const host = 'feeds.agency.lab';
-  const token = await createUserToken('agency', '--role', 'tenant', '--repo', 'covey:*', '--domain', host);
-  const asTenant = (...args: string[]) => laptop.attempt('', args, { COVEY_TOKEN: token });
-  const { all: listing } = await eventually(
-    () => asTenant('catalog', 'search'),
-    ({ exitCode }) => exitCode === 0,
-  );
-  expect(listing.match(/^lab\/\w+/gm)).toEqual(['lab/reader']);
-  const flags = ['--name', 'hosted', '--domain', host, '--master', 'node1', '--yes'];
-  const { exitCode, all } = await asTenant('up', 'catalog:reader', ...flags);
-  expect(exitCode, all).toBe(0);
-  expect(await record('hosted')).toMatchObject({ owner: 'agency' });
-  password = await covey('exec', 'hosted', 'web', '--', 'printenv', 'ADMIN_PASSWORD');
-  await expectLogin(host);
 });

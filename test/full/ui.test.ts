@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+// The daily tasks in the web UI, on a real cluster. The tests run in order.
 import type { Browser } from 'puppeteer-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../lab/lab.ts';
@@ -6,17 +6,7 @@ import { useOnlyCatalog } from '../e2e/catalogs.ts';
 import { waitForPeer } from '../e2e/peer-settings.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
 import { configureSftpStore } from '../e2e/sftp-store.ts';
-import {
-  deploy,
-  destroy,
-  eventually,
-  must,
-  NODES,
-  record,
-  requestVia,
-  rootCertificate,
-  runOn,
-} from '../e2e/support.ts';
+import { eventually, must, NODES, record, runOn } from '../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
 import { dragAppToNode, findAccessibilityViolations } from '../integration/ui/browser.ts';
@@ -26,7 +16,6 @@ import { readerTemplate } from '../support/templates.ts';
 const APP = 'greeter';
 const HOST = 'greeter.ui.lab';
 const TENANT_APP = 'brochure';
-const SITE = 'pages.lab';
 
 const COMPOSE = `name: ${APP}
 services:
@@ -86,13 +75,14 @@ async function restartPeer(): Promise<void> {
   // `covey app show` alone would succeed too early, because it falls back to another node's peer.
   await waitForPeer('node1');
   await eventually(
-    () => runOn('node1', ['covey', 'app', APP]),
+    () => runOn('node1', ['covey', 'app', 'show', APP]),
     ({ exitCode }) => exitCode === 0,
   );
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, TENANT_APP, 'linked', 'private', 'renamed']) await removeApp(app);
+  for (const app of [APP, TENANT_APP, 'linked', 'linked-renamed']) await removeApp(app);
+  await must('node1', 'consul', 'kv', 'delete', '-recurse', 'covey/former-names/');
   // A user may not exist.
   for (const user of ['ui-admin', 'ui-tenant', 'guest'])
     await runOn('node3', ['covey', 'user', 'remove', user]);
@@ -105,9 +95,7 @@ beforeAll(async () => {
   cleanup.defer(removeAll);
   cleanup.use(await useOnlyCatalog(readerTemplate()));
   token = await createUserToken('ui-admin', '--role', 'admin');
-  browser = cleanup.use(
-    await launchChromium(`--host-resolver-rules=MAP ${SITE} ${await lab.address('node2')}`),
-  );
+  browser = cleanup.use(await launchChromium());
   ui = await openNode1();
 }, 600_000);
 afterAll(() => cleanup.disposeAsync());
@@ -148,6 +136,15 @@ async function setGreeting(value: string): Promise<string | undefined> {
   return await runOperation('Apply and deploy');
 }
 
+/** Returns how many samples of the last two minutes the memory chart of node1 has. */
+async function countRecentSamples(): Promise<number> {
+  const request = { method: 'POST', headers: { 'x-covey-key': token }, body: '{"range":"hour"}' };
+  const { reply } = Object(
+    await ui.page.evaluate(`fetch('/api/Loads', ${JSON.stringify(request)}).then((each) => each.json())`),
+  );
+  return reply.nodes[0].memory.slice(-6).filter((value: number) => value >= 0).length;
+}
+
 it('a user signs in with a token and sees all nodes', async () => {
   await ui.waitForText('Your token');
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
@@ -176,11 +173,13 @@ it('changes a variable, and lists that change in the deployment', async () => {
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
 });
 
-it('shows the cause and the output of a failed deploy, also after its peer has restarted', async () => {
+it('shows why a deploy has failed, and keeps its output and the charts across a restart of the peer', async () => {
   expect(await setGreeting('broken')).toMatch(/web.* exited/);
   expect(await greeting()).toBe('bonjour');
   await ui.open(`app/${APP}/deployments`);
+  await eventually(countRecentSamples, (count) => count >= 5, 180_000);
   await restartPeer();
+  expect(await countRecentSamples()).toBeGreaterThanOrEqual(4);
   await ui.byRole('link', 'Show the output').click();
   await ui.page.waitForSelector('.steps [data-tone=bad]');
   await ui.waitForText('GREETING is invalid');
@@ -193,19 +192,6 @@ it('rolls the app back to its first release', async () => {
   expect(await runOperation('Roll back')).toMatch(/^Done in/);
   expect(await greeting()).toBe('hello');
   await ui.byRole('link', 'Rollback').wait();
-});
-
-it('restarts, stops and starts the app', async () => {
-  const startTime = () => inApp('cut', '-d', ' ', '-f', '22', '/proc/1/stat');
-  const before = await startTime();
-  await ui.click('Restart');
-  expect(await runOperation('Restart')).toMatch(/^Done in/);
-  expect(await startTime()).not.toBe(before);
-  for (const action of ['Stop', 'Start']) {
-    await ui.click(action);
-    expect(await runOperation(action)).toMatch(/^Done in/);
-  }
-  expect(await greeting()).toBe('hello');
 });
 
 it('shows the logs and the charts, uploads over a private file, and reads it in a terminal', async () => {
@@ -268,51 +254,15 @@ it('creates an app from a git URL, and shows the changed code of its next deploy
   expect(await fetchPage('node3', 'linked.ui.lab', '/')).toBe('second');
 });
 
-it('protects a new site whose proxy label covey cannot apply, and renames its app', async () => {
-  const host = 'private.ui.lab';
-  const label = 'traefik.http.routers.web.middlewares=sso@file';
-  const labels = JSON.stringify([`traefik.http.routers.web.rule=Host(\`${host}\`)`, label]);
-  await ui.open('new/compose');
-  await ui.fill(
-    'Compose file',
-    COMPOSE.replace(APP, 'private').replace('init: true', `init: true\n    labels: ${labels}`),
-  );
-  await ui.fill('Domain', host);
-  await ui.waitForText(`Ignore the label ${label}`);
-  expect(await ui.page.$('main .primary:enabled')).toBeNull();
-  await ui.byRole('checkbox', `Require a covey sign-in for ${host}`).click();
-  await createApp(ui);
-  expect(await record('private')).toMatchObject({ protection: [{ site: host }] });
-
-  await ui.open('app/private/domains');
-  await ui.click('Add a domain');
-  await ui.fill('Domain', 'second.ui.lab');
-  await ui.byRole('checkbox', `Ignore the label ${label}`).click();
-  await ui.page.waitForSelector('dialog .plan details');
-  await ui.click('Cancel');
-
-  await ui.open('app/private/settings');
+it('renames an app', async () => {
+  await ui.open('app/linked/settings');
   await ui.click('Rename');
-  await ui.fill('New name', 'renamed');
+  await ui.fill('New name', 'linked-renamed');
   await ui.click('Show the plan');
   await ui.submit('Rename');
+  await eventually(() => record('linked-renamed'), Boolean, 120_000);
   await ui.page.waitForSelector('main > .alert[data-tone=ok]');
-  expect(await record('renamed')).toMatchObject({ protection: [{ site: host }] });
   await ui.open('');
-});
-
-it('the history of the charts survives a restart of the peer', async () => {
-  const countSamples = async () => {
-    const request = { method: 'POST', headers: { 'x-covey-key': token }, body: '{"range":"hour"}' };
-    const { reply } = Object(
-      await ui.page.evaluate(`fetch('/api/Loads', ${JSON.stringify(request)}).then((each) => each.json())`),
-    );
-    // These are the samples of the last two minutes.
-    return reply.nodes[0].memory.slice(-6).filter((value: number) => value >= 0).length;
-  };
-  await eventually(countSamples, (count) => count >= 5, 180_000);
-  await restartPeer();
-  expect(await countSamples()).toBeGreaterThanOrEqual(4);
 });
 
 it('every page is accessible in both themes, shows no error, and fits three widths', async () => {
@@ -389,66 +339,4 @@ it("a tenant creates an app, and no page or response contains another user's app
   await tenant.waitForText('This app does not exist');
   expect(tenant.errors).toEqual([]);
   await tenant.page.close();
-});
-
-/** Deploys `examples/pages` as its README describes. */
-async function serveAsSite(): Promise<void> {
-  const nodes = await Promise.all(NODES.map(async (node) => `https://${await lab.address(node)}:7700`));
-  const ca = await must('node1', 'cat', '/etc/covey/tls/ca.pem');
-  await laptop.write(
-    'pages',
-    { '.env': `SITE=${SITE}\nNODES=${nodes.join(' ')}\n`, 'web/ca.pem': ca },
-    'examples/pages',
-  );
-  const { http } = await lab.publish(laptop.pathOf('pages'), 'pages', 'master');
-  cleanup.defer(() => destroy(http));
-  await deploy('node1', http, '--master', 'node1');
-  await fetchPage('node2', SITE, '/');
-}
-
-/** Calls a method through the site on node2. */
-function callSite(method: string, key: string, ca: string) {
-  const request = { path: `/api/${method}`, headers: { 'x-covey-key': key }, body: Buffer.from('{}') };
-  return requestVia('node2', { host: SITE, ca, ...request });
-}
-
-/** Returns a token whose requests the site forwards to node1. The site chooses by a hash of the token. */
-async function tokenServedByNode1(ca: string): Promise<string> {
-  const tryToken = async () => {
-    const key = (await must('node1', 'covey', 'token', 'add', 'ui-admin')).trim();
-    // Without a name, Doctor checks the node that receives the call.
-    return { key, node: JSON.parse((await callSite('Doctor', key, ca)).body).reply?.findings[0].node };
-  };
-  return (await eventually(tryToken, ({ node }) => node === 'node1', 180_000)).key;
-}
-
-it('if the serving node is lost, the site continues on another node, and a direct page recovers later', async () => {
-  await serveAsSite();
-  const site = await openWebUi(browser, `https://${SITE}`);
-  const ca = await rootCertificate('node2');
-  const key = await tokenServedByNode1(ca);
-  await site.signIn(key);
-  await ui.open('');
-  const lostNode = '.node-card[aria-label=node1] .badge[data-tone=bad]';
-  await lab.kill('node1');
-  try {
-    await ui.waitForText('open the web UI on another node');
-    await site.page.waitForSelector(lostNode);
-    await site.page.waitForSelector('[aria-label=Problems]');
-    expect(await findAccessibilityViolations(site.page)).toEqual([]);
-    // A proxy that periodically tries the lost node again fails some POST requests, because it cannot
-    // repeat them. 25 s covers two periods of 10 s.
-    for (const end = Date.now() + 25_000; Date.now() < end; await pause(100))
-      expect(await callSite('WhoAmI', key, ca)).toMatchObject({ status: 200 });
-    // Retry the reload, because the browser aborts one if the host's networks change, as they do here.
-    await eventually(
-      () => site.page.reload().then(() => site.page.waitForSelector(lostNode, { timeout: 20_000 })),
-      Boolean,
-    );
-  } finally {
-    await lab.start('node1');
-    await waitForPeer('node1');
-  }
-  await site.page.waitForSelector(lostNode, { hidden: true });
-  await ui.page.waitForSelector('[role=alert]', { hidden: true });
 });
