@@ -15,21 +15,21 @@ const WEB = `${APP}:web`;
 /** A tenant's build pulls its base image from a registry. */
 const BASE = `${REGISTRY}/debian:1`;
 
-/** The service `local` serves a greeting on its loopback address only. */
+/** An ordinary project. The service `local` serves a greeting on its loopback address only. */
 const COMPOSE_FILE = `services:
   web:
     build: .
+    container_name: notes
     restart: unless-stopped
     ports: ["80:8000"]
     environment: { DATABASE_URL: "postgres://notes:\${PASSWORD}@db/notes" }
-    volumes: ["data:/data", "uploads:/uploads"]
+    volumes: ["./data:/data:z", "uploads:/uploads"]
   local:
     build: .
     init: true
     restart: unless-stopped
     command: [perl, /srv/local.pl]
 volumes:
-  data:
   uploads:
 `;
 const LOCAL_SERVER = `use IO::Socket::INET;

@@ -23,7 +23,7 @@ export const PRINT_FACTS = psql(
 );
 
 /** Reads the record on the gateway, because the other nodes may be off. */
-export const placement = async (): Promise<{ master: string; slave: string }> =>
+const placement = async (): Promise<{ master: string; slave: string }> =>
   JSON.parse(await must(GATEWAY, 'consul', 'kv', 'get', `app/${NAME}`));
 
 const inDatabase = async (argv: string[]) =>
