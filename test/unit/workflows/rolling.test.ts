@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { planRolling, rollingPlanLines } from '../../../src/cli/cluster/rolling/plan.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { planEvacuation } from '../../../src/workflows/rolling/evacuation.ts';
 import { handOverApps } from '../../../src/workflows/rolling/hand-over.ts';
@@ -231,3 +232,22 @@ it('moves no app that shares a network with one that has to stay', async () => {
     staying: [{ app: 'blog' }, { app: 'db', reason: expect.stringContaining('with blog') }],
   });
 });
+
+it.each([
+  [false, ['wiki cannot move off a, so it would be interrupted. To accept that, pass `--allow-downtime`.']],
+  [true, []],
+])(
+  'the plan for all nodes lists an app with unreplicated data (downtime allowed: %s)',
+  async (allowsDowntime, problems) => {
+    const { calls, nodes, log } = createCluster([app('wiki', { unreplicated: ['/srv/wiki'] })]);
+    const all = nodes.map((node) => ({ node }));
+    const job = { describe: () => 'upgrade', problem: ignore };
+    const plan = await planRolling(
+      job,
+      { calls, all, pending: all, allowsDowntime, isResumed: false },
+      signal,
+    );
+    expect([plan.problems, log]).toEqual([problems, []]);
+    expect(rollingPlanLines(plan)).toContain('  wiki stays: Its data in /srv/wiki is not replicated.');
+  },
+);
