@@ -232,3 +232,14 @@ it('a cron job runs on the new master and never twice in a minute, and history a
     2_000,
   );
 });
+
+it('the master’s metrics report the site’s certificate as healthy, with its expiry', async () => {
+  const labels = `{app="${app.name}",host="${HOST}"}`;
+  const metrics = await eventually(
+    () => must('node3', 'curl', '--silent', '--fail', 'http://127.0.0.1:7702/metrics'),
+    (text) => text.includes(`covey_site_certificate_unhealthy${labels} 0`),
+    150_000,
+    2_000,
+  );
+  expect(metrics).toContain(`covey_site_certificate_expiry_timestamp_seconds${labels}`);
+});

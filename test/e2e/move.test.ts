@@ -40,7 +40,7 @@ beforeAll(async () => {
   app = await publish('move');
   await destroy(app.http);
   await dropSnapshots(app);
-  await deploy('node1', app.http, '--master', 'node1', '--replica', 'node2');
+  await deploy('node1', app.http, '--master', 'node1', '--replica', 'node3');
   const ca = await rootCertificate('node1');
   await eventually(
     () => requestVia('node1', { host: HOST, path: '/release', ca }),
@@ -52,6 +52,11 @@ afterAll(async () => {
   await disarm('node1');
   await destroy(app.http);
   await dropSnapshots(app);
+});
+
+it('a deploy changes the replica, and the former replica retains only snapshots', async () => {
+  await deploy('node2', app.http, '--master', 'node1', '--replica', 'node2', '--wait');
+  await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
 });
 
 it('a drill fails no request while the app is redeployed, moved to a third node and moved back', async () => {

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { arm, disarm } from './fault-injection.ts';
+import { expectRoles } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -206,6 +207,8 @@ describe('covey debug event', () => {
     expect([states[0]?.state, states.at(-1)?.state]).toEqual(['fired', 'done']);
     const id = String(states[0]?.id);
     expect(await record(app.name)).toMatchObject({ master: 'node2', slave: null, deploy_id: id, commit });
+    // The event names no replica, so node1 must discard the release.
+    await expectRoles(app, 2);
     const listed = await covey('node1', 'debug', 'event', '--json');
     expect(JSON.parse(listed.stdout)).toMatchObject({
       enabled: true,

@@ -161,12 +161,14 @@ describe('a release with data is undone without a failed request', () => {
     'restart: unless-stopped',
     'restart: "no"\n    command: "true"',
   );
+  const crashes = composeFile(HOST, '    command: [perl, -e, "die uc q(no luck)"]');
   const IDLE = /did not respond on port 8001 within \d+ s, and is idle/;
 
   it.each([
     ['runs but does not respond', wrongPort, SAME_MASTER, IDLE],
     ['exits immediately with status 0', exitsAtOnce, SAME_MASTER, /exited with status 0/],
     ['does not respond on the new master of a move', wrongPort, OTHER_MASTER, IDLE],
+    ['crashes on the new master of a move, and the error has its log', crashes, OTHER_MASTER, /NO LUCK/],
   ])('if it %s', async (_, compose, placement, error) => {
     const before = await record(app.name);
     await publish('refusals', { compose, release: 'two' });

@@ -16,6 +16,7 @@ import {
 
 const HOST = 'shared-host.lab';
 
+const TASK = '  migrate:\n    build: .\n    entrypoint: ["sh", "-c", "exit 0"]\n';
 let front: PublishedApp;
 let api: PublishedApp;
 
@@ -24,7 +25,7 @@ beforeAll(async () => {
     'reverse_proxy',
     'uri strip_prefix /api\n            $&',
   );
-  front = await publish('shared-front', { compose: composeFile(HOST), release: 'front' });
+  front = await publish('shared-front', { compose: composeFile(HOST, TASK), release: 'front' });
   api = await publish('shared-api', { compose: withPrefix, release: 'api' });
   for (const app of [front, api]) {
     await destroy(app.http);
@@ -46,6 +47,13 @@ async function expectBothServed(node: string): Promise<void> {
     (releases) => releases.join() === 'front,api',
   );
 }
+
+it('an app whose task has completed is live, and status shows the task as completed', async () => {
+  const pollOutput = (...args: string[]) =>
+    expect.poll(async () => (await covey('node3', ...args)).stdout, { timeout: 60_000, interval: 500 });
+  await pollOutput('status').toMatch(/migrate .* exited \(completed\)/);
+  await pollOutput('app', 'list').toMatch(/^shared-front\S* .* live /m);
+});
 
 it('rejects a move of one of two apps that share a host, and the commands in the hint move both', async () => {
   const { exitCode, stderr } = await covey('node1', 'move', api.name, '--to', 'node2');

@@ -1,6 +1,7 @@
-// Start-first deploys and rollbacks of an app from `covey app deploy`. The tests run in order, on one app.
+// Start-first deploys and rollbacks of an app from `covey app deploy`. The tests run in order.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { crashCoordinator } from './coordinator.ts';
+import { drill, expectNoFailedRequests } from './drill-app.ts';
 import { disarm } from './fault-injection.ts';
 import { waitUntilIdle } from './moves.ts';
 import {
@@ -15,6 +16,7 @@ import {
   publish,
   record,
   requestVia,
+  rootCertificate,
   runOn,
 } from './support.ts';
 import { startTraffic } from './traffic.ts';
@@ -163,7 +165,10 @@ it('a start-first deploy that fails leaves the old containers running and loses 
   expect(after).toBeGreaterThan(before);
 });
 
-it('a rollback changes nothing without confirmation', async () => {
+it('a rollback shows its plan and the data loss, and changes nothing without confirmation', async () => {
+  const plan = await must('node3', 'covey', 'rollback', app.name, '--plan');
+  expect(plan).toMatch(/is rolled back from [0-9a-f]{10} .*to [0-9a-f]{10} /);
+  expect(plan).toMatch(/Volume data is restored from snapshot .* loses the writes/);
   expect((await covey('node3', 'rollback', app.name)).stderr).toMatch(/Cannot ask for confirmation/);
   await expectRelease('two');
 });
@@ -242,4 +247,61 @@ it('destroying the app removes the releases and the images that were retained fo
   await destroy(app.http);
   expect(await must('node1', 'docker', 'images', '--quiet', `covey-kept/${app.project}`)).toBe('');
   expect((await runOn('node1', ['consul', 'kv', 'get', `covey/releases/${app.name}`])).exitCode).not.toBe(0);
+});
+
+describe('an app without data', () => {
+  const stateless = (extra = '') => `services:
+  web:
+    build: .
+    restart: unless-stopped
+    environment:
+      CADDYFILE: |
+        http://${HOST}, https://${HOST} {
+            reverse_proxy http://$CONTAINER:8000
+        }
+    networks: [cluster_default]
+${extra}
+networks:
+  cluster_default:
+    external: true
+`;
+
+  /** Deploys a release, checks that no request fails, and returns the output. */
+  async function deployUnderTraffic(release: string, extra?: string): Promise<string> {
+    await publish(REPO, { compose: stateless(extra), release });
+    const traffic = startTraffic(HOST, '/release');
+    onTestFinished(async () => void (await traffic.end()));
+    const { stdout } = await deploy('node3', app.http, ...PLACEMENT, '--verbose', '--wait');
+    expect((await traffic.end()).failed).toEqual([]);
+    await onlyContainer('web');
+    await expectRelease(release);
+    return stdout;
+  }
+
+  beforeAll(async () => {
+    await destroy(app.http);
+    await dropSnapshots(app);
+    app = await publish(REPO, { compose: stateless() });
+    await deploy('node3', app.http, ...PLACEMENT);
+    const ca = await rootCertificate('node1');
+    await eventually(
+      () => requestVia('node1', { host: HOST, path: '/release', ca }),
+      ({ status }) => status === 200,
+    );
+  });
+
+  it('uses start-first without a label', async () => {
+    const output = await deployUnderTraffic('two');
+    expect(output).toContain('start the new containers alongside the old ones');
+    expect(output).not.toContain('hold new requests');
+  });
+
+  it('fails no request in a drill over HTTP and HTTPS', async () => {
+    expectNoFailedRequests(await drill(app, 'node2', ['--redeploy-only']), HOST);
+  });
+
+  it('has its requests held instead if `covey.beside` is false', async () => {
+    const output = await deployUnderTraffic('three', '    labels: { covey.beside: "false" }');
+    expect(output).toContain('hold new requests');
+  });
 });

@@ -4,21 +4,10 @@ import { changePeerSettings, restorePeerSettings } from '../e2e/peer-settings.ts
 import { covey, deploy, destroy, dropSnapshots, must, type PublishedApp, publish } from '../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { type MailServer, startMailServer } from '../support/mail-server.ts';
+import { BREAKABLE_SERVER } from './breakable-server.ts';
 
 const UP_APP = 'monitored';
 const POLL = { timeout: 70_000, interval: 2_000 };
-
-/** Responds with 404, or with 500 while the file /broken exists. */
-const SERVER = String.raw`use IO::Socket::INET;
-$SIG{TERM} = sub { exit 0 };
-$SIG{PIPE} = 'IGNORE';
-my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 64, ReuseAddr => 1) or die;
-while (my $client = $server->accept) {
-  while (<$client>) { last if /^\r?$/ }
-  my $status = -e '/broken' ? 500 : 404;
-  print $client "HTTP/1.1 $status Status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
-}
-`;
 
 let deployed: PublishedApp;
 let laptop: Laptop;
@@ -57,7 +46,7 @@ const mailedLines = (pattern: RegExp) =>
 
 beforeAll(async () => {
   laptop = await createLaptop();
-  deployed = await publish('sites', { files: { 'server.pl': SERVER } });
+  deployed = await publish('sites', { files: { 'server.pl': BREAKABLE_SERVER } });
   const [, gateway = ''] = /via (\S+)/.exec(await must('node1', 'ip', 'route', 'show', 'default')) ?? [];
   mail = await startMailServer({ authOptional: true, disabledCommands: ['STARTTLS'] }, gateway);
   const hook = {
@@ -72,7 +61,7 @@ beforeAll(async () => {
   await laptop.write(UP_APP, {
     'compose.yaml': 'services:\n  web:\n    build: .\n    ports: ["80:8000"]\n',
     Dockerfile: 'FROM debian:trixie-slim\nCOPY server.pl /\nCMD ["perl", "/server.pl"]\n',
-    'server.pl': SERVER,
+    'server.pl': BREAKABLE_SERVER,
   });
   await laptop.covey(
     UP_APP,

@@ -209,6 +209,7 @@ export function useDatabaseCluster(
     app: () => app,
     container,
     publish,
+    removeAll,
     exec,
     query,
     members,

@@ -12,6 +12,7 @@ import {
   addressOf,
   covey,
   expectHealthy,
+  INIT,
   killAtOutput,
   LONG_TEST_MS,
   must,
@@ -33,6 +34,13 @@ const LEFTOVERS = `find /etc /opt /run /srv /usr/local /var/cache /var/lib /var/
   -o '(' -iname '*covey*' -o -name '*buttervolume*' -o -name index.html ')' -print; grep buttervolume /etc/fstab /proc/mounts || true`;
 
 const findings = async (): Promise<Finding[]> => (await query('node', 'doctor', '--all')).findings;
+
+it('`cluster init --plan` lists the steps for empty servers, and changes nothing', async () => {
+  const output = await must([...INIT, '--plan'], { env: { HOME: join(tempDir, 'planning') } });
+  expect(output).toContain('Debian GNU/Linux');
+  expect(output).toContain('would install Docker and other missing packages');
+  for (const server of SERVERS) expect(await shell(server, 'ls /opt')).not.toContain('covey');
+});
 
 describe('the upgrade from the previous release', testUpgrade);
 

@@ -30,7 +30,7 @@ import {
   writeProject,
 } from './servers.ts';
 
-const UPGRADE = ['cluster', 'upgrade'];
+export const UPGRADE = ['cluster', 'upgrade'];
 
 /** Installs the CLI of the previous release, and returns the `program` option for it. */
 const installPreviousRelease = () =>
@@ -43,24 +43,29 @@ const installPreviousRelease = () =>
     return install(join(tempDir, output.split('\n').at(-1) ?? ''), 'release');
   });
 
-const peerImages = () =>
+export const peerImages = () =>
   Promise.all(SERVERS.map((server) => shell(server, 'docker inspect --format {{.Image}} covey-peer')));
 
 const releaseOfApp = async () => (await covey(['exec', 'book', 'web', '--', 'printenv', 'RELEASE'])).stdout;
+
+/** Sets up the cluster and its app with the previous release. Returns the IDs of the peers' images. */
+export async function setUpPreviousRelease(): Promise<string[]> {
+  const program = await installPreviousRelease();
+  await must(INIT, { program });
+  await manageDns({ program });
+  await writeProject({ RELEASE: 'old' });
+  await must(['up', '--domain', HOST, '--master', 'server1', '--replica', 'server2', '--yes'], { program });
+  await expectHealthy();
+  await untilFailoverIsReady();
+  return peerImages();
+}
 
 /** Declares the tests of the upgrade. They leave the app on server2, with its replica on server1. */
 export function testUpgrade(): void {
   let oldImages: string[];
 
   it(`version ${PREVIOUS_RELEASE.version} sets up the cluster, and deploys an app with managed DNS records`, async () => {
-    const program = await installPreviousRelease();
-    await must(INIT, { program });
-    await manageDns({ program });
-    await writeProject({ RELEASE: 'old' });
-    await must(['up', '--domain', HOST, '--master', 'server1', '--replica', 'server2', '--yes'], { program });
-    oldImages = await peerImages();
-    await expectHealthy();
-    await untilFailoverIsReady();
+    oldImages = await setUpPreviousRelease();
   });
 
   it('`cluster upgrade` moves the app off the first node and back, without a failed request', async () => {

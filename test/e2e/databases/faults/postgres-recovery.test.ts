@@ -1,11 +1,17 @@
 import { expect, it } from 'vitest';
 import * as lab from '../../../../lab/lab.ts';
-import { covey, eventually, must, NODES, requestVia } from '../../support.ts';
-import { deployClient, LONG_TIMEOUT_MS, testHungLeader, useDatabaseCluster } from '../database-cluster.ts';
+import { covey, deploy, eventually, must, NODES, requestVia } from '../../support.ts';
+import {
+  deployClient,
+  LONG_TIMEOUT_MS,
+  MASTER,
+  testHungLeader,
+  useDatabaseCluster,
+} from '../database-cluster.ts';
 import { postgres } from '../postgres.ts';
 
 const cluster = useDatabaseCluster(postgres);
-const { app, exec, expectNothingLost, waitUntilHealthy, startWriter } = cluster;
+const { app, exec, expectNothingLost, publish, query, removeAll, waitUntilHealthy, startWriter } = cluster;
 
 testHungLeader(cluster);
 
@@ -77,4 +83,26 @@ it('a member that needs WAL which the leader has discarded reports that, and `re
   );
   await exec(['patronictl', 'reinit', 'postgres', laggingNode, '--force']);
   await waitUntilHealthy();
+});
+
+it('a dump moves all data, users and passwords to a newer PostgreSQL', {
+  timeout: 2 * LONG_TIMEOUT_MS,
+}, async () => {
+  const version = async () => Number.parseInt(await query('node1', 'SHOW server_version'), 10);
+  const before = await version();
+  await query('node1', "CREATE TABLE kept (what text); INSERT INTO kept VALUES ('of the old one')");
+  const readOnly = 'postgresql.parameters.default_transaction_read_only=on';
+  await exec(['patronictl', 'edit-config', '--force', '--set', readOnly]);
+  await eventually(
+    () => query('node1', 'SHOW default_transaction_read_only'),
+    (output) => output.trim() === 'on',
+  );
+  const all = await exec(['leader', 'pg_dumpall']);
+  await removeAll();
+  await publish((dockerfile) => dockerfile.replace('debian:trixie', 'debian:forky'));
+  await deploy('node1', app().http, '--master', MASTER);
+  await waitUntilHealthy();
+  await exec(['leader', 'psql', '--quiet'], all);
+  expect(await version()).toBeGreaterThan(before);
+  expect(await query('node1', 'SELECT what FROM kept')).toContain('of the old one');
 });
