@@ -78,7 +78,7 @@ export const WARNING_REASONS = {
     'address-not-restored',
     'node-not-checked',
   ],
-  replica: ['slave-down', 'slave-removed', 'replica-outdated', 'no-replica-node'],
+  replica: ['slave-down', 'slave-removed', 'replica-outdated', 'replica-not-compared', 'no-replica-node'],
   failover: [
     'failover-data-loss',
     'failover-test-lacks-path',

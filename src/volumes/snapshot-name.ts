@@ -48,9 +48,14 @@ export const FROM_BACKUP_LABEL = 'from-backup';
 /** Labels the data that was written to a volume before an undo reverted or removed the volume. */
 export const UNDONE_LABEL = 'undone';
 
+/** Labels a replica that differed from the master's snapshot, or whose files the master could not read. */
+export const MISMATCH_LABEL = 'mismatch';
+
+const ONLY_COPY_LABELS = [REMOVED_LABEL, UNDONE_LABEL, BEFORE_ROLLBACK_LABEL, MISMATCH_LABEL];
+
 /** Whether the label marks an unrequested safety snapshot whose data a user may miss. */
 export const isOnlyCopy = ({ kind, mark }: Pick<SnapshotName, 'kind' | 'mark'>): boolean =>
-  kind === 'aside' && (mark === REMOVED_LABEL || mark === UNDONE_LABEL || mark === BEFORE_ROLLBACK_LABEL);
+  kind === 'aside' && ONLY_COPY_LABELS.includes(mark ?? '');
 
 /**
  * Starts the label of a part of an initial copy (see transfer/parts.ts). Parts are never restored.

@@ -8,13 +8,14 @@ import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../e2e/up/notes-project.ts';
 import { GATEWAY } from '../real-apps/client.ts';
 import { FIRST_PLACEMENT, useDeployment } from '../real-apps/deployment.ts';
 import { MINIFLUX_HOST } from '../real-apps/miniflux/client.ts';
+import { SET_FLAGS_SCRIPT } from '../support/btrfs.ts';
 
 const APP = 'feeds';
 const feeds = useDeployment('miniflux', APP);
 afterAll(async () => {
   await lab.start('node1');
   // The app is removed through node1.
-  await eventually(() => must('node1', 'covey', 'failover', APP), Boolean);
+  await eventually(() => must('node1', 'covey', 'failover', 'show', APP), Boolean);
 });
 
 /** `files` needs a linked and a mounted data file. `gate` never becomes healthy in a copy. */
@@ -33,7 +34,7 @@ services:
 `;
 
 const startTest = () => feeds.laptop.attempt(APP, ['failover', 'test', APP]);
-const lastTest = async () => JSON.parse(await feeds.covey('failover', APP, '--json')).test;
+const lastTest = async () => JSON.parse(await feeds.covey('failover', 'show', APP, '--json')).test;
 
 const copyContainers = () => must('node2', 'docker', 'ps', '--quiet', '--filter', 'name=covey-proof-gate');
 const copyHasStarted = () => eventually(copyContainers, (ids) => ids.trim() !== '');
@@ -64,6 +65,7 @@ it('a scheduled test starts the replica on the slave, and leaves the live contai
   expect(test).toMatchObject({
     node: 'node2',
     error: '',
+    comparison: 'equal',
     found: expect.stringContaining('responds with 200'),
   });
   expect(await feeds.covey('status')).toMatch(/feeds +every 7 d +passed .* on node2, up in /);
@@ -71,8 +73,30 @@ it('a scheduled test starts the replica on the slave, and leaves the live contai
   await copyIsRemoved();
 });
 
-it('a manual test reports its time', async () => {
-  expect(await feeds.covey('failover', 'test', APP)).toMatch(/last test: passed .* on node2, up in /);
+const NEWEST_REPLICA = `ls -d /var/lib/buttervolume/snapshots/${APP}_* | grep -v '@+' | sort -t@ -k2 | tail -1`;
+
+it('a test finds a corrupted replica, and a full copy repairs it', async () => {
+  const corrupt = `replica=$(${NEWEST_REPLICA})
+    perl -e "$0" "$replica" 0; echo stray > "$replica/stray"; perl -e "$0" "$replica" 2`;
+  async function corruptAndTest() {
+    await must('node2', 'sh', '-ec', corrupt, SET_FLAGS_SCRIPT);
+    return startTest();
+  }
+  // An increment that was already on its way does not inherit the damage.
+  const { all } = await eventually(corruptAndTest, ({ exitCode }) => exitCode !== 0, 90_000);
+  expect(all).toMatch(/its data is damaged: .* differs between node2 and node1, for example in "stray"/);
+  await eventually(lastTest, ({ comparison }) => comparison === 'repaired', 60_000, 1_000);
+  const status = await eventually(
+    async () => (await covey('node1', 'status')).stdout,
+    (text) => text.includes('@+mismatch on node2') && !text.includes('is damaged'),
+  );
+  expect(status).toContain('since repaired');
+});
+
+it('a manual test reports its time, and that the repaired replica equals the master', async () => {
+  const output = await feeds.covey('failover', 'test', APP);
+  expect(output).toMatch(/last test: passed .* on node2, up in /);
+  expect(output).toContain('comparison: the replica equals the master');
   await feeds.covey('start', APP, 'gate');
 });
 
@@ -118,7 +142,7 @@ volumes:
     await push('node1', 'debian:trixie-slim', BASE);
     const limits = ['--repo', 'covey:*', '--domain', '*.tested.lab', '--disk', '20M'];
     await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
-    token = (await must('node1', 'covey', 'token', 'add', TENANT)).trim();
+    token = (await must('node1', 'covey', 'user', 'token', 'add', TENANT)).trim();
     const Dockerfile = NOTES_DOCKERFILE.replace('debian:trixie-slim', BASE);
     await feeds.laptop.write(SHOP, { 'compose.yaml': COMPOSE, Dockerfile, release: 'one\n' }, NOTES_TEMPLATE);
     await mustAsTenant('up', '--domain', 'shop.tested.lab', ...FIRST_PLACEMENT);
@@ -160,7 +184,7 @@ it('`covey failover now` refuses while the master is alive', async () => {
 });
 
 it('a real failover cancels a test, and a deploy of the app does not wait for it', async () => {
-  await feeds.covey('failover', APP, 'off');
+  await feeds.covey('failover', 'off', APP);
   const cli = startTest();
   await copyHasStarted();
   await feeds.covey('env', 'set', APP, 'TZ=Europe/Paris', '--yes');
@@ -169,7 +193,7 @@ it('a real failover cancels a test, and a deploy of the app does not wait for it
   await eventually(status, ({ all }) => all.includes(`covey failover now ${APP}`), 60_000, 1_000);
   await feeds.covey('failover', 'now', APP, '--yes');
   expect((await cli).all).toContain(`was cancelled, because ${APP} is starting on node2`);
-  expect(JSON.parse(await feeds.covey('failover', APP, '--json')).master).toBe('node2');
+  expect(JSON.parse(await feeds.covey('failover', 'show', APP, '--json')).master).toBe('node2');
   await fetchPage(GATEWAY, MINIFLUX_HOST, '/healthcheck');
   await copyIsRemoved();
 });

@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { aptInstall } from '../../lab/host/apt.ts';
@@ -64,6 +64,26 @@ export async function whileWritesHang<T>(mount: string, work: () => Promise<T>):
   } finally {
     await runCommand('fsfreeze', ['--unfreeze', mount]);
   }
+}
+
+/** Sets a subvolume's flags with BTRFS_IOC_SUBVOL_SETFLAGS. Unlike `btrfs property`, it retains the received UUID. */
+export const SET_FLAGS_SCRIPT =
+  'open my $dir, "<", $ARGV[0] or die $!; ioctl($dir, 0x4008941a, my $flags = pack "Q", $ARGV[1]) or die $!';
+
+/** Changes a replica without a trace in its metadata, as a faulty `btrfs receive` would have. */
+export async function tamperWith(replica: string, change: () => Promise<unknown>): Promise<void> {
+  await runCommand('perl', ['-e', SET_FLAGS_SCRIPT, replica, '0']);
+  await change();
+  await runCommand('perl', ['-e', SET_FLAGS_SCRIPT, replica, '2']);
+}
+
+/** Overwrites a text on the device of a file system from `makeBtrfs`, so that its checksum fails. */
+export async function corruptOnDevice(mount: string, text: string): Promise<void> {
+  await runCommand('sync', ['--file-system', mount]);
+  const image = path.join(path.dirname(mount), 'image');
+  const { stdout } = await runCommand('grep', ['-obaF', text, image], { env: { LC_ALL: 'C' } });
+  await using file = await open(image, 'r+');
+  for (const match of stdout.split('\n').filter(Boolean)) await file.write('#', Number.parseInt(match, 10));
 }
 
 /** Installs btrfs-progs if it is missing. */

@@ -18,9 +18,22 @@ export const useFailoverTest = (app: string): FailoverTest | undefined =>
 export function describeFailoverTest(test: FailoverTest | undefined): string {
   if (!test?.when) return t('Never');
   const when = formatRelativeTime(test.when);
+  if (!test.error && (test.comparison === 'damaged' || test.comparison === 'repaired'))
+    return t('Found damage {} on {}', when, test.node);
   return test.error
     ? t('Failed {} on {}', when, test.node)
     : t('Passed {} on {}, up in {}', when, test.node, formatTimeSpan(test.tookMs));
+}
+
+/** Returns how the replica compared with the master, or undefined if there was nothing to compare. */
+export function describeComparison(test: FailoverTest | undefined): string | undefined {
+  const texts: Record<string, string> = {
+    equal: t('The replica equals the master'),
+    damaged: t('Damage found'),
+    repaired: t('Damage found and repaired'),
+    skipped: t('Not compared'),
+  };
+  return texts[test?.comparison ?? ''];
 }
 
 export const FailoverTestDialog = ({ app, onClose }: AppDialogProps) => (
@@ -28,7 +41,7 @@ export const FailoverTestDialog = ({ app, onClose }: AppDialogProps) => (
     title={t('Test the failover')}
     subject={appTitleOf(app)}
     description={t(
-      'Starts an isolated copy of the app from the newest replica on its slave, waits until the copy responds, and removes it. The app is not affected.',
+      'Compares the newest replica with the master. Then starts an isolated copy of the app from that replica, waits until the copy responds, and removes it. The app is not affected.',
     )}
     submitLabel={t('Start the test')}
     call={{ method: 'TestFailover', request: { app: app.name }, command: ['failover', 'test', app.name] }}

@@ -21,6 +21,7 @@ import { Loaded } from '../ui/states.tsx';
 import type { AppDialogProps } from './dialog-slot.tsx';
 import { useDialogSlot } from './dialog-slot.tsx';
 import {
+  describeComparison,
   describeFailoverTest,
   FailoverTestDialog,
   FailoverTestScheduleDialog,
@@ -68,6 +69,7 @@ export function PlacementCard({ app }: { app: App }) {
             ),
           ],
           [t('Last failover test'), describeFailoverTest(test)],
+          [t('Comparison of the data'), describeComparison(test)],
           [t('Time between two tests'), test?.everyMs ? formatTimeSpan(test.everyMs) : undefined],
           [t('Not replicated'), settings?.unreplicated.join(', ')],
         ]}
@@ -86,6 +88,11 @@ export function PlacementCard({ app }: { app: App }) {
           )
         }
       </Loaded>
+      {test?.comparison === 'damaged' && (
+        <Alert tone="bad" title={t('Damage found')}>
+          <p>{test.comparisonDetail}</p>
+        </Alert>
+      )}
       {test?.error && (
         <Alert tone="bad" title={t('The last failover test failed')}>
           <p>{test.error}</p>

@@ -54,9 +54,10 @@ function KeyFigures({ app, details }: AppTabProps) {
   const risk = facts.risks.get(app.name);
   const lag = replicaLagOf(app, risk);
   const test = useFailoverTest(app.name);
-  const tested = test?.error
-    ? t('The last failover test failed')
-    : test?.node === app.slave && test.when && t('Failover tested {}', formatRelativeTime(test.when));
+  const tested =
+    test?.error || test?.comparison === 'damaged'
+      ? t('The last failover test failed')
+      : test?.node === app.slave && test.when && t('Failover tested {}', formatRelativeTime(test.when));
   const hasData = app.volumes.length > 0;
   const volumes = [
     formatCount(app.volumes.length, 'volume'),

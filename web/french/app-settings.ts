@@ -96,8 +96,8 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   'Change the nodes': 'Changer les nœuds',
   'Configure failover': 'Configurer le basculement',
   'Test the failover': 'Tester le basculement',
-  'Starts an isolated copy of the app from the newest replica on its slave, waits until the copy responds, and removes it. The app is not affected.':
-    'Démarre une copie isolée de l’application depuis la dernière réplique de son esclave, attend sa réponse, puis la supprime. L’application n’est pas affectée.',
+  'Compares the newest replica with the master. Then starts an isolated copy of the app from that replica, waits until the copy responds, and removes it. The app is not affected.':
+    'Compare la dernière réplique avec le maître. Démarre ensuite une copie isolée de l’application depuis cette réplique, attend sa réponse, puis la supprime. L’application n’est pas affectée.',
   'Failover test': 'Test de basculement',
   'Start the test': 'Lancer le test',
   'Schedule failover tests': 'Planifier les tests de basculement',
@@ -106,6 +106,12 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   'Last failover test': 'Dernier test de basculement',
   'Failed {} on {}': 'Échec {} sur {}',
   'Passed {} on {}, up in {}': 'Réussi {} sur {}, démarrage en {}',
+  'Found damage {} on {}': 'Données endommagées trouvées {} sur {}',
+  'Comparison of the data': 'Comparaison des données',
+  'The replica equals the master': 'La réplique est identique au maître',
+  'Damage found': 'Données endommagées',
+  'Damage found and repaired': 'Données endommagées, puis réparées',
+  'Not compared': 'Non comparées',
   'Failover tested {}': 'Basculement testé {}',
   'The last failover test failed': 'Le dernier test de basculement a échoué',
   Master: 'Maître',

@@ -54,6 +54,7 @@ const SNAPSHOT_REASONS: readonly string[] = [
   'removed-data',
   'rolled-back-data',
   'undone-data',
+  'mismatched-data',
 ] satisfies StatusReason[];
 
 /** Returns the snapshots whose deletion clears a notice, or undefined if it is not about a safety snapshot. */

@@ -32,7 +32,8 @@ Example:
 };
 
 const testHelp = `
-The slave starts an isolated copy of the app from its newest replica, waits
+The slave compares its newest replica with the master, and repairs it if they
+differ. It also starts an isolated copy of the app from that replica, waits
 until the copy's sites respond, and removes the copy. The live app is not
 affected. \`covey status\` shows the last result.
 

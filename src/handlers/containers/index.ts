@@ -1,5 +1,12 @@
 export type { ContainersFeature } from './feature.ts';
-export type { CopyOptions, CopyResult, CopySource, RunCopy } from './isolated-copies/copy.ts';
+export {
+  type CopyOptions,
+  type CopyResult,
+  type CopySource,
+  type ReplicaComparison,
+  type RunCopy,
+  replicaComparisonSchema,
+} from './isolated-copies/copy.ts';
 export { readCopyEvents, streamCopyEvents, withCopyProgress } from './isolated-copies/copy-progress.ts';
 export { createCopyScheduler } from './isolated-copies/copy-schedule.ts';
 export {

@@ -24,6 +24,7 @@ import { pausedAppProblems, reportInterruptions } from './interruptions.ts';
 import { createAppLocator } from './locate-app.ts';
 import { type NodeFault, watchNodeFault } from './node-fault.ts';
 import { failoverProblemSource } from './readiness.ts';
+import { damageProblems, replicaRepairJobs } from './repair-replica.ts';
 import { createClusterWatch } from './replicas/cluster-watch.ts';
 import { replicaRebuildJobs } from './replicas/rebuild-jobs.ts';
 import { failoverSuspensionJobs } from './replicas/suspension-jobs.ts';
@@ -46,7 +47,7 @@ export interface FailoverFeature extends Feature {
 /**
  * Automatic failover: takes over the apps whose slave this node is when their master is lost, and
  * tells the lease which apps of this node it covers. Also hands them over if this node is broken,
- * runs failover tests, and rebuilds lost replicas.
+ * runs failover tests, and repairs damaged replicas and rebuilds lost ones.
  */
 export function failoverFeature(
   {
@@ -65,7 +66,7 @@ export function failoverFeature(
   reconciler: { startWithLease: RestartApp },
   { runCopy }: ContainersFeature,
   { readNeeds }: AppsFeature,
-  { sendLastState }: Pick<VolumesFeature, 'sendLastState'>,
+  { sendLastState, replicaChecks }: Pick<VolumesFeature, 'sendLastState' | 'replicaChecks'>,
 ): FailoverFeature {
   const deps: FailoverDeps = {
     ...engine,
@@ -109,6 +110,7 @@ export function failoverFeature(
   };
   const tests = createWatched<FailoverTestStates>(new Map());
   const setVolumesOf = (app: string) => failoverSetVolumesIn(watched.view.get(), app);
+  const comparing = { ...engine, store, replicaChecks, setVolumesOf };
   const test = (app: string, signal: AbortSignal) =>
     testFailover(engine, app, {
       signal,
@@ -138,7 +140,7 @@ export function failoverFeature(
         ScheduleFailoverTest: scheduleFailoverTestHandler(engine),
       },
       Peer: {
-        TestReplica: testReplicaHandler({ ...engine, locks, docker, store, vault, runCopy, setVolumesOf }),
+        TestReplica: testReplicaHandler({ ...comparing, locks, docker, vault, runCopy }),
         ConfirmLease: async ({ master }) => ({ epoch: lease.signs.confirm(master) }),
         WithdrawConfirmation: async ({ master, termMs }) => ({
           remainingMs: Math.ceil(lease.signs.withdraw(master, Math.max(termMs, DEFAULT_LEASE_TERM_MS))),
@@ -147,6 +149,7 @@ export function failoverFeature(
     },
     jobs: () => [
       { ...failoverTestJobs({ node: engine.node, states: tests.get, test }), changes: tests.changes },
+      { ...replicaRepairJobs({ ...comparing, states: tests.get }), changes: tests.changes },
       rebuilds,
       failoverSuspensionJobs(engine, presence),
     ],
@@ -199,6 +202,7 @@ export function failoverFeature(
       ...failoverProblemSource(cluster),
       ...handoverProblemSource(cluster),
       ...failoverTestProblems(tests.get(), cluster.apps, cluster.now).map((problem) => [problem]),
+      ...damageProblems(tests.get(), cluster.apps).map((problem) => [problem]),
     ],
   };
 }

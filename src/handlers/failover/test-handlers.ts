@@ -7,10 +7,16 @@ import { type EmitProgress, streamMessages } from '../../engine/operations/progr
 import { STEP_IDLE_TIMEOUT_MS } from '../../engine/operations/remote-steps.ts';
 import { MINUTE_MS, parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import { DATA_FILES_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { readCopyEvents, withCopyProgress } from '../containers/index.ts';
-import { type FailoverTestState, failoverTestRow, updateFailoverTest } from './test-state.ts';
+import {
+  type FailoverTestState,
+  failoverTestRow,
+  missingComparison,
+  updateFailoverTest,
+} from './test-state.ts';
 
 type TestFailoverDeps = Pick<EngineContext, 'kv' | 'members' | 'gossip' | 'peer' | 'logger'>;
 
@@ -28,10 +34,23 @@ export async function testFailover(
   const existing = findApp(await loadRecords(deps.kv, signal), name);
   const { name: app } = existing;
   const node = await findTestingNode(deps, existing);
-  const plan = { app, node, operation: 'test-failover', loadTitle: 'clone the newest replica' };
-  const { took, found } = await withCopyProgress(plan, emit, (report) =>
+  const plan = { app, node, operation: 'test-failover', loadTitle: 'compare and clone the newest replica' };
+  const {
+    took,
+    found,
+    comparison = missingComparison(node),
+  } = await withCopyProgress(plan, emit, (report) =>
     readCopyEvents(deps.peer(node).TestReplica({ app }, { signal, idle: STEP_IDLE_TIMEOUT_MS }), report),
   );
+  const { result, detail } = comparison;
+  if (result === 'damaged')
+    throw new CoveyError('failed', `The copy of ${app} responds, but its data is damaged: ${detail}.`, {
+      hint: 'covey repairs a damaged replica automatically. Run `covey status` to see the progress or the next step.',
+    });
+  if (result === 'skipped') {
+    const message = `The replica was not compared with the master: ${detail}.`;
+    emit(warningProgress(app, createWarning('replica-not-compared', { node, message })));
+  }
   deps.logger.info({ app, node, took, found }, 'The failover test passed');
   emit({ outcome: { app, elapsedMs: took } });
 }

@@ -12,14 +12,16 @@ import {
   assertMemoryForCopy,
   type CopyOptions,
   type CopyResult,
+  type ReplicaComparison,
   type RunCopy,
   streamCopyEvents,
 } from '../containers/index.ts';
 import { loadAppOwner } from '../tenants/index.ts';
+import { type CompareDeps, compareReplicas } from './compare-replica.ts';
 import { type ReplicaSourceDeps, replicaSource } from './replica-source.ts';
 import { type FailoverTestState, updateFailoverTest } from './test-state.ts';
 
-interface TestReplicaDeps extends ReplicaSourceDeps, Pick<ClusterContext, 'kv' | 'memory' | 'logger'> {
+interface TestReplicaDeps extends ReplicaSourceDeps, CompareDeps, Pick<ClusterContext, 'memory'> {
   runCopy: RunCopy;
   locks: Pick<Locks, 'holder'>;
 }
@@ -40,7 +42,7 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
 
   async function recordResult(
     { name, record }: NamedRecord,
-    result: Pick<NonNullable<FailoverTestState['last']>, 'took' | 'found' | 'error'>,
+    result: Pick<NonNullable<FailoverTestState['last']>, 'took' | 'found' | 'error' | 'comparison'>,
     signal: AbortSignal,
   ): Promise<void> {
     const current = (await loadRecords(kv, signal)).readable.find((each) => each.name === name);
@@ -55,6 +57,7 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
 
   async function runAndRecord(
     existing: ExistingRecord,
+    comparison: ReplicaComparison,
     options: CopyOptions,
     onYield: (app: string) => void,
   ): Promise<CopyResult> {
@@ -69,7 +72,7 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
       const { code, message } = asCoveyError(thrown);
       // A test that was cancelled or has yielded shows nothing about the replica.
       if (!signal.aborted && code !== 'locked')
-        await recordResult(existing, { error: singleLine(message) }, signal).catch((cause) =>
+        await recordResult(existing, { error: singleLine(message), comparison }, signal).catch((cause) =>
           logger.warn(
             { app: existing.name },
             `Cannot record a failover test: ${asCoveyError(cause).message}`,
@@ -77,8 +80,8 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
         );
       throw thrown;
     }
-    await recordResult(existing, { took: result.took, found: result.found }, signal);
-    return result;
+    await recordResult(existing, { took: result.took, found: result.found, comparison }, signal);
+    return { ...result, comparison };
   }
 
   async function loadReplicatedApp(app: string, signal: AbortSignal): Promise<ExistingRecord> {
@@ -92,11 +95,13 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
   /** Repeats a test that has yielded to other apps, once their operations have finished. */
   async function runUntilFinished(app: string, options: CopyOptions): Promise<CopyResult> {
     const { signal, report } = options;
+    // This comes first, because damaged data may keep the copy from starting.
+    const comparison = await compareReplicas(deps, await loadReplicatedApp(app, signal), options);
     for (let attempt = 1; ; attempt++) {
       const existing = await loadReplicatedApp(app, signal);
       const starting = new Set<string>();
       try {
-        return await runAndRecord(existing, options, (other) => starting.add(other));
+        return await runAndRecord(existing, comparison, options, (other) => starting.add(other));
       } catch (thrown) {
         const hasYielded = asCoveyError(thrown).code === 'locked' && starting.size > 0;
         if (!hasYielded || starting.has(app) || attempt === MAX_ATTEMPTS) throw thrown;

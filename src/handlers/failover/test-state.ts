@@ -5,6 +5,23 @@ import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
 import type { FailoverTest } from '../../generated/covey/v1/FailoverTest.ts';
 import { unlessInvalid } from '../../lib/errors.ts';
+import { damageKindSchema } from '../../volumes/transfer/damage.ts';
+import { type ReplicaComparison, replicaComparisonSchema } from '../containers/index.ts';
+
+/** The damage that a test has found in a volume on one node. */
+const damageSchema = z.looseObject({
+  volume: z.string(),
+  node: z.string(),
+  kind: damageKindSchema,
+  /** The finding, as a clause. */
+  detail: z.string(),
+  /** The estimated size of a full copy. */
+  bytes: z.number(),
+  /** Why the last repair has failed. */
+  repair_error: z.string().optional(),
+});
+
+export type Damage = z.output<typeof damageSchema>;
 
 /** The value of `covey/failover-tests/APP`. Times are Unix milliseconds. */
 const stateSchema = z.looseObject({
@@ -20,8 +37,11 @@ const stateSchema = z.looseObject({
       took: z.number().optional(),
       found: z.string().optional(),
       error: z.string().optional(),
+      comparison: replicaComparisonSchema.optional(),
     })
     .optional(),
+  /** The damage that neither a repair nor a later test has cleared. */
+  damage: z.array(damageSchema).optional(),
 });
 
 export type FailoverTestState = z.output<typeof stateSchema>;
@@ -72,9 +92,34 @@ export async function updateFailoverTest(
   return next;
 }
 
-export function failoverTestRow(app: string, { schedule, last }: FailoverTestState): FailoverTest {
+/** Returns the damage on the app's slave, unless the master cannot read the volume either. */
+export function repairableDamageOf({ damage = [] }: FailoverTestState, { record }: NamedRecord): Damage[] {
+  const isUnreadableOnMaster = (volume: string) =>
+    damage.some(
+      (each) => each.volume === volume && each.node === record.master && each.kind === 'unreadable',
+    );
+  return damage.filter(
+    ({ volume, node }) =>
+      node === record.slave && record.volumes.includes(volume) && !isUnreadableOnMaster(volume),
+  );
+}
+
+/** Returns the comparison of a test whose slave has reported none. */
+export const missingComparison = (slave: string): ReplicaComparison => ({
+  result: 'skipped',
+  detail: `${slave} ran the test with an older version of covey`,
+});
+
+export function failoverTestRow(
+  app: string,
+  { schedule, last, damage = [] }: FailoverTestState,
+): FailoverTest {
   const { when = 0, node = '', took = 0, found = '', error = '' } = last ?? {};
-  return { app, everyMs: schedule?.every ?? 0, when, node, tookMs: took, found, error };
+  const { result, detail } =
+    last?.comparison ?? (last ? missingComparison(node) : { result: '', detail: '' });
+  const comparison = result === 'damaged' && damage.length === 0 ? 'repaired' : result;
+  const everyMs = schedule?.every ?? 0;
+  return { app, everyMs, when, node, tookMs: took, found, error, comparison, comparisonDetail: detail };
 }
 
 /** Returns a row for each app that has a schedule or a result. */

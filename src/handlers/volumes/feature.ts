@@ -22,6 +22,7 @@ import { replicationJobs, replicationPermissionJobs } from './jobs/replication-j
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
 import { createSnapshotChooser } from './jobs/snapshots-to-send.ts';
 import { createLastStateSender, type SendLastState } from './last-state/last-state.ts';
+import { createReplicaChecks, type ReplicaChecks, replicaCheckHandlers } from './replica-checks.ts';
 import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
 import { VOLUME_ACCESS_RULES } from './rules.ts';
@@ -51,6 +52,7 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
   };
   purger: Pick<Purger, 'sweep'>;
   sendLastState: SendLastState;
+  replicaChecks: ReplicaChecks;
   /** Set when the replication state of a volume changes. */
   replicationChanges: Watched<void>;
 }
@@ -119,6 +121,7 @@ export async function volumesFeature({
     },
     purger,
     sendLastState: createLastStateSender({ gate, store, sets, replicas, transfers, logger }),
+    replicaChecks: createReplicaChecks({ ...transfers, node, store, logger }),
     replicationChanges,
     rules: VOLUME_ACCESS_RULES,
     handlers: {
@@ -133,6 +136,7 @@ export async function volumesFeature({
         Snapshots: nodeSnapshotsHandler({ store, engine: docker }),
         DeleteSnapshots: nodeDeleteSnapshotsHandler({ store, pins, replicas, guard, view: watched.view.get }),
         Retention: retentionHandler({ node, view: watched.view.get, purger, kv }),
+        ...replicaCheckHandlers({ ...transfers, ...replication, view: watched.view.get }),
       },
     },
     steps: [

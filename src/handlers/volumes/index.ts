@@ -15,6 +15,7 @@ export {
 export { findLastSafetyCopies, waitUntilHistoryIsElsewhere } from './history/last-copies.ts';
 export { volumeInventory } from './inventory.ts';
 export { replicationProblems } from './problems.ts';
+export type { ReplicaChecks } from './replica-checks.ts';
 export { restoreSnapshotsHandler } from './restore.ts';
 export { restoreSnapshotsInto, volumePairWarnings } from './restore-into.ts';
 export { cloneRule } from './rules.ts';

@@ -7,6 +7,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import {
   BEFORE_ROLLBACK_LABEL,
+  MISMATCH_LABEL,
   parseSnapshotName,
   REMOVED_LABEL,
   UNDONE_LABEL,
@@ -29,6 +30,7 @@ const SAFETY_SNAPSHOTS = [
   { label: REMOVED_LABEL, reason: 'removed-data', event: 'before the volume was removed' },
   { label: BEFORE_ROLLBACK_LABEL, reason: 'rolled-back-data', event: 'before a rollback' },
   { label: UNDONE_LABEL, reason: 'undone-data', event: 'before an operation was undone' },
+  { label: MISMATCH_LABEL, reason: 'mismatched-data', event: 'a replica that did not match its master' },
 ] as const;
 
 /** The most snapshots that the command in one notice names. */

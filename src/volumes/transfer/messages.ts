@@ -51,6 +51,8 @@ const hello = z.object({
   passing: z.boolean().optional(),
   /** The snapshot is an earlier one, for which no other transfer waits. Version 0.3.0 ignores this. */
   background: z.boolean().optional(),
+  /** The app may run from this data, so R accepts no damaged parent. Version 0.4.0 ignores this. */
+  precopy: z.boolean().optional(),
   /** The possible parents of an increment, best first. */
   parents: z.array(z.object({ name: snapshot, identity: uuid })).max(5_000),
   /** The newest stream version that S can send (see stream-version.ts). The default is 1. */

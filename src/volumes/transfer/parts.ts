@@ -19,6 +19,9 @@ export interface SnapshotPart {
   cut: CutPoint;
 }
 
+/** Labels the full copy that repairs a replica. As a part, it is only a parent, and is never restored. */
+export const REPAIR_LABEL = `${PART_LABEL_PREFIX}repair`;
+
 type PartStore = Pick<VolumeStore, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
 
 /**
@@ -120,6 +123,7 @@ async function removeBeyond(part: string, { inode, mib }: CutPoint, signal: Abor
 /**
  * Deletes the parts among `snapshots` that no transfer is using. A failure is logged, and a later
  * purge deletes that part.
+ * @param options `ofRepair` selects the copies of a repair instead, which must outlast other transfers
  */
 export async function removeSnapshotParts(
   deps: {
@@ -128,9 +132,10 @@ export async function removeSnapshotParts(
     log: { warn(fields: object, message: string): void };
   },
   snapshots: readonly VolumeSnapshot[],
+  { ofRepair } = { ofRepair: false },
 ): Promise<void> {
-  for (const { name, kind } of snapshots) {
-    if (kind !== 'part' || deps.pins.isPinned(name)) continue;
+  for (const { name, kind, mark } of snapshots) {
+    if (kind !== 'part' || (mark === REPAIR_LABEL) !== ofRepair || deps.pins.isPinned(name)) continue;
     await deps.store.removeSnapshot(name).catch((thrown: unknown) => {
       deps.log.warn(
         { err: asCoveyError(thrown), snapshot: name },

@@ -7,6 +7,7 @@ import type { VolumeSnapshot, VolumeStore } from '../store.ts';
 import { startBtrfsReceive } from './btrfs-process.ts';
 import { supportsZstd } from './compression.ts';
 import { usesCopyOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
+import type { DamagedSnapshots } from './damage.ts';
 import type { VolumeGuard } from './guard.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
 import type { TransferHello } from './messages.ts';
@@ -21,6 +22,7 @@ import { newestReceiveStreamVersion, type StreamVersion } from './stream-version
 export interface VolumeReceiverDeps {
   store: Pick<VolumeStore, 'root' | 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
   pins: SnapshotPins;
+  damage?: Pick<DamagedSnapshots, 'parentsToAccept' | 'inherit'>;
   guard: Pick<VolumeGuard, 'transfer'>;
   /**
    * Throws to reject a transfer, for example for a stale fencing number. The sender receives the
@@ -64,7 +66,7 @@ export type ReceiveVolume = (
  * Call it once per store, before anything is received.
  */
 export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<ReceiveVolume> {
-  const { store, pins, guard, admit, log, times } = deps;
+  const { store, pins, damage, guard, admit, log, times } = deps;
   for (const { leftover, error } of await sweepSnapshotStaging(store)) {
     if (error) log.warn({ leftover, err: error }, 'Cannot remove the leftovers of an interrupted transfer');
     else log.info({ leftover }, 'Removed the leftovers of an interrupted transfer');
@@ -134,7 +136,9 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     const unmodified = filterUnmodifiedSnapshots(all);
     const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);
     const fallback = fallbackOf(hello.volume, from, hello.background);
-    const usable = fallback.usableParents(unmodified);
+    const usable = fallback.usableParents(
+      damage?.parentsToAccept(unmodified, isNextReplica(hello)) ?? unmodified,
+    );
     const common = have || !supportsIncrements ? null : await chooseParent(hello, usable, link.signal);
     using _held = pins.hold(common ? [common.mine.name] : []);
     const answer = () => {
@@ -165,6 +169,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
       if (bytes === null) return { snapshot, from, bytes: 0, parent, later: true };
       await checkAdmission();
       await staging.publish(snapshot, identity);
+      if (common) await damage?.inherit(common.mine, identity);
     }
     if (assertSnapshotName(snapshot).kind !== 'part') {
       const err = fallback.cause();
@@ -221,6 +226,10 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     return true;
   }
 }
+
+/** Whether a transfer only updates a replica. A deploy or a failover may be waiting for it. */
+const isNextReplica = ({ snapshot, passing, background, precopy }: TransferHello): boolean =>
+  !passing && !background && !precopy && assertSnapshotName(snapshot).kind === 'plain';
 
 /**
  * Chooses the parent of an increment. A parent with copy-on-write cannot produce a snapshot without

@@ -6,6 +6,7 @@ import type { VolumeSnapshot, VolumeStore } from '../store.ts';
 import { startBtrfsSend } from './btrfs-process.ts';
 import { usesCopyOnWrite } from './copy-on-write.ts';
 import { type CutPoint, createCutFinder } from './cuts.ts';
+import type { DamagedSnapshots } from './damage.ts';
 import { estimateSendBytes, listExtents } from './estimate.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
 import { filterUnmodifiedSnapshots, listParentCandidates, snapshotIdentityOf } from './parents.ts';
@@ -31,6 +32,7 @@ export interface Mandate {
 export interface SendVolumeOptions extends Mandate {
   store: Pick<VolumeStore, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
   pins: SnapshotPins;
+  damage?: Pick<DamagedSnapshots, 'parentsToOffer'> | undefined;
   log: { warn(fields: object, message: string): void };
   /** The name of the snapshot on this node to send. */
   snapshot: string;
@@ -38,6 +40,8 @@ export interface SendVolumeOptions extends Mandate {
   passing?: boolean | undefined;
   /** The snapshot is an earlier one, for which no other transfer waits. */
   background?: boolean | undefined;
+  /** The transfer prepares a move or a new slave while the app runs, so it has time for a full copy. */
+  precopy?: boolean | undefined;
   /** The name of the receiving node. */
   to: string;
   /** Opens a stream to that node. The transfer then owns the stream. */
@@ -127,7 +131,8 @@ async function runSession(
     );
   }
   const unmodified = filterUnmodifiedSnapshots(all);
-  const offered = listParentCandidates(parents?.usable(unmodified) ?? unmodified, snapshot);
+  const intact = options.damage?.parentsToOffer(unmodified) ?? unmodified;
+  const offered = listParentCandidates(parents?.usable(intact) ?? intact, snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
   const socket = await options.open(to, signal);
   const link = createTransferLink(socket, {
@@ -139,7 +144,7 @@ async function runSession(
   /** The parent of the stream, once it has started. */
   let streamedFrom: VolumeSnapshot | null | undefined;
   try {
-    const { app, fence, operation, passing, background } = options;
+    const { app, fence, operation, passing, background, precopy } = options;
     const identity = snapshotIdentityOf(snapshot);
     link.send({
       kind: 'hello',
@@ -152,6 +157,7 @@ async function runSession(
       identity,
       passing,
       background,
+      precopy,
       parents: offered,
       stream: await newestSendStreamVersion(),
       copyOnWrite: await usesCopyOnWrite(snapshot.subvolume.path, link.signal),

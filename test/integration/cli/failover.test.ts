@@ -7,7 +7,14 @@ useCertificates();
 async function run(line: string, names: string[], slave = 'n2') {
   const calls: string[] = [];
   const apps = names.map((name) => ({ name, repo: `covey:${name}`, branch: 'up', master: 'n1', slave }));
-  const last = { when: Date.now(), node: 'n2', tookMs: 4_200, found: 'web:80 responds with 200' };
+  const last = {
+    when: Date.now(),
+    node: 'n2',
+    tookMs: 4_200,
+    found: 'web:80 responds with 200',
+    comparison: 'skipped',
+    comparisonDetail: 'n1 is down',
+  };
   const peer = await startFakePeer({
     Apps: async () => ({ apps }),
     Failover: async ({ app }) => {
@@ -57,6 +64,7 @@ test.each([
 test('a test prints its time, and the data that it does not cover', async () => {
   const { stdout } = await run('test shop', ['shop']);
   expect(stdout).toMatch(/last test: passed .* on n2, up in 4 s: web:80 responds with 200/);
+  expect(stdout).toContain('comparison: not compared: n1 is down');
   expect(stdout).toContain('warning: A failover leaves the data in /srv behind.');
 });
 

@@ -15,6 +15,7 @@ test("an app's pages show its last failover test, and start and schedule one", a
     tookMs: 6_000,
     found: '',
     error: '',
+    comparison: 'equal',
   };
   const { page, navigate, shows, click, fill, submit, sent, errors } = await openPage(
     `#/app/${app}`,
@@ -28,6 +29,7 @@ test("an app's pages show its last failover test, and start and schedule one", a
   await shows('Failover tested');
   await navigate(`#/app/${app}/settings`);
   await shows('on node2, up in 6');
+  await shows('The replica equals the master');
   result.error = 'Container <b>web</b> exited.';
   await click('Schedule failover tests');
   await page.waitForSelector('dialog[open] input');

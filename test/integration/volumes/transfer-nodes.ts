@@ -17,7 +17,7 @@ import { openSnapshotPins, type SnapshotPins } from '../../../src/volumes/transf
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
 import type { RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 import { openVolumeReceiver } from '../../../src/volumes/transfer/receive.ts';
-import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
+import { type BtrfsMount, makeBtrfs, tamperWith } from '../../support/btrfs.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../peer/support.ts';
 
 export const MB = 1024 * 1024;
@@ -132,16 +132,10 @@ export async function writeRandomFile(node: Node, name: string, bytes: number): 
   ]);
 }
 
-/** Sets a subvolume's flags with BTRFS_IOC_SUBVOL_SETFLAGS. Unlike `btrfs property`, it retains the received UUID. */
-const SET_FLAGS =
-  'open my $dir, "<", $ARGV[0] or die $!; ioctl($dir, 0x4008941a, my $flags = pack "Q", $ARGV[1]) or die $!';
-
 /** Removes a file from a replica without a trace, as a faulty `btrfs receive` would have. */
 export async function loseFile(node: Node, snapshot: string, file: string): Promise<void> {
   const replica = node.store.snapshotPath(snapshot);
-  await runCommand('perl', ['-e', SET_FLAGS, replica, '0']);
-  await rm(path.join(replica, file));
-  await runCommand('perl', ['-e', SET_FLAGS, replica, '2']);
+  await tamperWith(replica, () => rm(path.join(replica, file)));
 }
 
 /** Renames a file in the volume `db`. An increment then fails if the receiver's parent has lost that file. */

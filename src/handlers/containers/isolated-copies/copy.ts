@@ -16,6 +16,11 @@ export interface CopyOptions {
   report: (phase: CopyPhase, detail: string) => void;
 }
 
+/** How the replica of a failover test compares with the master. See `FailoverTest.comparison`. */
+export const replicaComparisonSchema = z.looseObject({ result: z.string(), detail: z.string() });
+
+export type ReplicaComparison = z.output<typeof replicaComparisonSchema>;
+
 /** The result of a copy that has responded, as reported by the node that ran it. */
 export const copyResultSchema = z.object({
   node: z.string(),
@@ -25,6 +30,8 @@ export const copyResultSchema = z.object({
   found: z.string(),
   /** With `expected`: the time from the start of the awaited services until the copy was ready, in ms. */
   startupMs: z.number().optional(),
+  /** Only for a failover test. Version 0.4.0 omits it. */
+  comparison: replicaComparisonSchema.optional(),
   /** Warnings for the caller. The copy responded despite them. */
   warnings: z.array(z.string()),
   warningDetails: warningDetailsSchema,

@@ -13,6 +13,7 @@ import {
   bySnapshotDate,
   FROM_BACKUP_LABEL,
   lastVolumeStateOf,
+  MISMATCH_LABEL,
   newestSnapshotOf,
   parseSnapshotName,
   type SnapshotName,
@@ -25,6 +26,9 @@ export interface HistoryOwner extends NamedRecord {
   /** The records of all other apps. */
   others: readonly NamedRecord[];
 }
+
+/** The backup store has a downloaded backup. A mismatched replica would need a full copy. */
+const LOCAL_LABELS = [FROM_BACKUP_LABEL, MISMATCH_LABEL];
 
 const parseSnapshotNames = (names: readonly string[]): SnapshotName[] =>
   [...new Set(names)].flatMap((name) => parseSnapshotName(name) ?? []);
@@ -40,13 +44,13 @@ export const historyVolumesOf = ({
 /**
  * Returns the app's history: the snapshots that one node would retain if it had those of all nodes.
  * A volume that the app no longer declares retains its last state, the snapshots of releases and its
- * safety snapshots. Downloaded backups are omitted, because the backup store has them.
+ * safety snapshots. Those with `LOCAL_LABELS` are omitted.
  * @param now in Unix milliseconds
  */
 export function retainedHistoryOf(app: HistoryOwner, names: readonly string[], now: number): SnapshotName[] {
   const { record, releases } = app;
   const all = parseSnapshotNames(names)
-    .filter(({ kind, mark }) => kind === 'plain' || (kind === 'aside' && mark !== FROM_BACKUP_LABEL))
+    .filter(({ kind, mark }) => kind === 'plain' || (kind === 'aside' && !LOCAL_LABELS.includes(mark ?? '')))
     .map((each) => ({ ...each, subvolume: { readonly: true } }));
   const ofReleases = new Set(snapshotsOfReleases(releases));
   const isProtected = (name: string) => ofReleases.has(name);

@@ -22,11 +22,13 @@ export interface SnapshotsToSend {
  * Finds or creates the snapshots for a round of replication, and records new ones as pending. Returns
  * null if an operation has meanwhile started to change the data.
  * @param reverts the gate's response from before the call
+ * @param options `isFresh` creates new snapshots even if existing ones have the same state
  */
 export type ChooseSnapshots = (
   group: ReplicationGroup,
   signal: AbortSignal,
   reverts?: PendingReverts,
+  options?: { isFresh: boolean },
 ) => Promise<SnapshotsToSend | null>;
 
 interface SnapshotChoiceDeps {
@@ -75,10 +77,11 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
    */
   async function chooseSingle(
     volume: string,
-    { app, to, every }: ReplicationGroup,
+    group: ReplicationGroup,
     signal: AbortSignal,
     reverts: PendingReverts,
   ) {
+    const { to, every } = group;
     const at = Date.now();
     const isUnchanged = (snapshot: string) => isVolumeUnchangedSince(store, volume, snapshot, { signal });
     const { pending } = replicas.of(volume, to);
@@ -92,6 +95,16 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
       (await isSnapshotOfCurrentVolume(store, volume, pending.snapshot, { signal }))
     )
       return pending;
+    return createSingle(volume, group, signal, reverts, at);
+  }
+
+  async function createSingle(
+    volume: string,
+    { app, to }: ReplicationGroup,
+    signal: AbortSignal,
+    reverts: PendingReverts,
+    at = Date.now(),
+  ) {
     const created = { snapshot: await store.snapshot(volume, { signal, isPeriodic: true }), at };
     if (!(await areLasting(app, { [volume]: created.snapshot }, reverts, signal))) return null;
     await logFailedWrite(logger, replicas.recordPending(volume, to, created));
@@ -121,11 +134,12 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     group: ReplicationGroup,
     signal: AbortSignal,
     reverts: PendingReverts,
+    isFresh: boolean,
   ): Promise<SnapshotsToSend | null> {
     const { app, volumes, to } = group;
     const at = Date.now();
-    const current = await sets.findCurrent(app, volumes, { signal });
-    const pending = current ? null : await findPendingSet(group, signal);
+    const current = isFresh ? null : await sets.findCurrent(app, volumes, { signal });
+    const pending = current || isFresh ? null : await findPendingSet(group, signal);
     if (pending) return pending;
     const options = { signal, isForReplication: true };
     const snapshots = current ?? (await sets.create(app, volumes, options));
@@ -137,11 +151,11 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     return { snapshots, at };
   }
 
-  return async (group, signal, reverts = []) => {
+  return async (group, signal, reverts = [], { isFresh } = { isFresh: false }) => {
     const [volume] = group.volumes;
     if (volume === undefined) return { snapshots: {}, at: Date.now() };
-    if (group.isSet) return chooseSet(group, signal, reverts);
-    const chosen = await chooseSingle(volume, group, signal, reverts);
+    if (group.isSet) return chooseSet(group, signal, reverts, isFresh);
+    const chosen = await (isFresh ? createSingle : chooseSingle)(volume, group, signal, reverts);
     return chosen && { snapshots: { [volume]: chosen.snapshot }, at: chosen.at };
   };
 }

@@ -10,6 +10,7 @@ import type { TlsMaterial } from '../../../rpc/tls.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
+import { type DamagedSnapshots, openDamagedSnapshots } from '../../../volumes/transfer/damage.ts';
 import { createVolumeGuard, type VolumeGuard } from '../../../volumes/transfer/guard.ts';
 import { handOff } from '../../../volumes/transfer/handoff.ts';
 import { createTransferLink } from '../../../volumes/transfer/link.ts';
@@ -39,6 +40,7 @@ export interface VolumeTransfers {
   /** The snapshots that a purge must retain. `guard` keeps a purge from overlapping a transfer. */
   pins: SnapshotPins;
   guard: VolumeGuard;
+  damage: DamagedSnapshots;
   /** Paces images and releases, by the rate limit that all transfers share and by the node's load. */
   pace: RateLimiter;
   /** The protocols that the peer's port serves in addition to gRPC. */
@@ -57,11 +59,13 @@ export async function startVolumeTransfers(deps: {
 }): Promise<VolumeTransfers> {
   const { config, store, admit, address, tls, logger } = deps;
   const pins = await openSnapshotPins(config.state, logger);
+  const damage = await openDamagedSnapshots(config.state, store, logger);
   const guard = createVolumeGuard();
   const pace = createRateLimiter(config.transfer.rate);
   const receive = await openVolumeReceiver({
     store,
     pins,
+    damage,
     guard,
     log: logger,
     admit: (request) => {
@@ -82,7 +86,7 @@ export async function startVolumeTransfers(deps: {
     return openPeerStream({ host, port: config.listen.port, name }, { tls, protocol, signal });
   };
 
-  const common = { store, pins, log: logger, open };
+  const common = { store, pins, damage, log: logger, open };
   const withLock = createKeyedLock();
   const fallbackOf = createParentFallbacks();
   const priority = createTransferPriority(pace);
@@ -98,6 +102,7 @@ export async function startVolumeTransfers(deps: {
           snapshot,
           passing,
           background,
+          precopy: isPrecopy,
           isUrgent: options.isUrgent,
           onFallback: options.onFallback ?? report,
           fallback: fallbackOf(volume, to, background),
@@ -124,6 +129,7 @@ export async function startVolumeTransfers(deps: {
     isPinned: pins.isPinned,
     pins,
     guard,
+    damage,
     pace: async (bytes, signal) => {
       await paceBulkWork(signal);
       await pace(bytes, signal);

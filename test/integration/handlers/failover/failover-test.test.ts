@@ -12,7 +12,13 @@ import {
   testFailoverHandler,
 } from '../../../../src/handlers/failover/test-handlers.ts';
 import { testReplicaHandler } from '../../../../src/handlers/failover/test-replica.ts';
-import { parseFailoverTests } from '../../../../src/handlers/failover/test-state.ts';
+import { failoverTestRow, parseFailoverTests } from '../../../../src/handlers/failover/test-state.ts';
+import { createReplicaChecks } from '../../../../src/handlers/volumes/replica-checks.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { digestSnapshot } from '../../../../src/volumes/digest.ts';
+import { openDamagedSnapshots } from '../../../../src/volumes/transfer/damage.ts';
+import { createVolumeGuard } from '../../../../src/volumes/transfer/guard.ts';
+import { openSnapshotPins } from '../../../../src/volumes/transfer/pins.ts';
 import { useDisk } from '../../../support/disk-fixture.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';
 import { APP, createBackupCluster, VOLUME } from '../backups/backup-cluster.ts';
@@ -27,6 +33,8 @@ const LOGS = VOLUME.replace(/data$/, 'logs');
 let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
 let node: Awaited<ReturnType<typeof verifyingNode>>;
 let release: string;
+/** Returns the master's digest of a snapshot. By default, it has the same data as the slave. */
+const masterDigest = vi.fn<(snapshot: string) => Promise<unknown>>();
 const lockHolder = vi.fn<(key: string) => Promise<'unknown' | undefined>>();
 
 const changeRecord = (fields: object) =>
@@ -54,8 +62,25 @@ beforeEach(async () => {
   await vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
   node = await verifyingNode('n2', of('n2'), cluster);
   reportCapabilities(['data-files']);
+  masterDigest
+    .mockReset()
+    .mockImplementation((snapshot) => digestSnapshot(store.snapshotPath(snapshot), { signal }));
+  const { logger } = deps;
   const handler = testReplicaHandler({
     ...deps,
+    peer: fakePeers({
+      async *DigestSnapshot(_, { snapshot = '' }) {
+        yield { result: JSON.stringify(await masterDigest(snapshot)) };
+      },
+    }),
+    replicaChecks: createReplicaChecks({
+      node: 'n2',
+      store,
+      logger,
+      pins: await openSnapshotPins(deployRoot, logger),
+      guard: createVolumeGuard(),
+      damage: await openDamagedSnapshots(deployRoot, store, logger),
+    }),
     node: 'n2',
     deployRoot,
     store,
@@ -117,8 +142,27 @@ it('starts the newest complete set, and changes neither the app nor its replica'
     last: { node: 'n2', took: progress.at(-1)?.outcome?.elapsedMs },
   });
   expect(state()?.last?.found).toContain('responds with 200 “complete”; data last replicated');
+  expect(state()?.last?.comparison?.result).toBe('equal');
   expect([node.docker.secret, cluster.did, acquire.mock.calls]).toEqual(['secret value', [], []]);
   expect(await observe()).toEqual(before);
+  await expectNothingLeft();
+});
+
+it('passes with a warning if the master is too old for a comparison', async () => {
+  masterDigest.mockRejectedValue(new CoveyError('failed', 'Unknown call.', { cause: { code: 12 } }));
+  const warnings = (await runTest()).flatMap(({ warningDetail }) => warningDetail ?? []);
+  expect(warnings).toMatchObject([
+    { reason: 'replica-not-compared', message: expect.stringContaining('runs an older version') },
+  ]);
+  expect(failoverTestRow(APP, state() ?? {})).toMatchObject({ error: '', comparison: 'skipped' });
+});
+
+it('fails if the data is damaged, although the copy responds', async () => {
+  const unreadable = Buffer.from('./row').toString('hex');
+  masterDigest.mockResolvedValue({ unreadable, files: 0, bytes: 0, buckets: {} });
+  await expect(runTest()).rejects.toThrow(/responds, but its data is damaged: .* cannot read "row"/);
+  expect(failoverTestRow(APP, state() ?? {})).toMatchObject({ comparison: 'damaged' });
+  expect(failoverTestRow(APP, { ...state(), damage: [] })).toMatchObject({ comparison: 'repaired' });
   await expectNothingLeft();
 });
 

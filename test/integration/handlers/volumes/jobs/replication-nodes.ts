@@ -40,6 +40,7 @@ export const cleanup = createCleanup();
 
 interface Slave {
   store: VolumeStore;
+  state: string;
   transfers: VolumeTransfers;
   port: number;
   stop(): Promise<void>;
@@ -56,7 +57,7 @@ export async function startSlave(
   node: 'node1' | 'node2' = 'node2',
   served?: readonly string[],
 ): Promise<Slave> {
-  const { store, transfers } = await openVolumes(node, root, 1);
+  const { store, state, transfers } = await openVolumes(node, root, 1);
   const server = await startServer(
     tls[node],
     {},
@@ -72,7 +73,7 @@ export async function startSlave(
     await server.stop(0);
   };
   cleanup.add(stop);
-  return { store, transfers, port: server.port, stop };
+  return { store, state, transfers, port: server.port, stop };
 }
 
 /**

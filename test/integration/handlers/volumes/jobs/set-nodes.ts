@@ -85,5 +85,5 @@ export async function setUpSetReplication(masterDisk?: BtrfsMount) {
   const dueAt = async () => (await kind.jobs(view))[0]?.due;
 
   const putJournal = putJournalOf.bind(undefined, kv, name);
-  return { ...nodes, record, gate, sets, replicas, faults, round, dueAt, putJournal };
+  return { ...nodes, record, view, gate, sets, choose, replicas, faults, round, dueAt, putJournal };
 }
