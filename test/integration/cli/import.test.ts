@@ -53,7 +53,7 @@ test('a rehearsal copies the project under another name, and its pause ends', as
   cluster.onTransfer = async (isFinal) => {
     if (isFinal) statesInLastRound = await host.states();
   };
-  const { stdout, stderr } = await runImport(['--rehearse', '--pause']);
+  const { stdout, stderr } = await runImport(['--rehearse', '--pause', '--env', 'USER_NAME=chosen']);
   expect(stderr).toBe('');
   expect(stdout).toContain('It can send mail');
   expect(stdout).not.toContain('made-up-value');
@@ -67,7 +67,10 @@ test('a rehearsal copies the project under another name, and its pause ends', as
       project: { files: ['compose.yaml'], profiles: ['database'] },
       import: { rehearsal: true, images: { web: expect.any(String), db: expect.any(String) } },
       variables: {
-        set: [{ name: 'FROM_SHELL', value: Buffer.from('made-up-value') }],
+        set: [
+          { name: 'FROM_SHELL', value: Buffer.from('made-up-value') },
+          { name: 'USER_NAME', value: Buffer.from('chosen') },
+        ],
         files: [{ path: '.env' }],
       },
     },

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { Source } from '../../../src/generated/covey/v1/Source.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { readVolumePath } from '../../../src/volumes/read-path.ts';
@@ -92,6 +92,25 @@ test('another directory of the same name replaces an app only with `--name`', as
   expect(await up(source, blog, '--name', 'docker')).toMatchObject({
     ...DEPLOYED,
     source: { origins: [{ directory: blog }] },
+  });
+});
+
+test("in the container of a node's CLI, a directory is identified by its path on the node", async () => {
+  const original = env;
+  onTestFinished(() => {
+    env = original;
+  });
+  async function upOnNode(stored: Source | undefined, site: string, files: Record<string, string>) {
+    await rm(join(root, 'work'), { recursive: true, force: true });
+    const mounted = await project('work', files);
+    env = { ...original, NODE_MOUNT_SOURCE: `/root/${site}/docker`, NODE_MOUNT_TARGET: mounted };
+    return up(stored, mounted);
+  }
+  const { source } = await upOnNode(undefined, 'shop', SHOP);
+  expect(source).toMatchObject({ origins: [{ directory: '/root/shop/docker' }] });
+  expect(await upOnNode(source, 'blog', { ...SHOP, 'start.sh': 'blog' })).toMatchObject({
+    ...REFUSED,
+    stderr: expect.stringContaining('/root/shop/docker'),
   });
 });
 

@@ -233,7 +233,7 @@ describe('a published port', () => {
 
   it('of a database gets a warning in the release', () => {
     expect(routeApp({ db: publish('5433:5432') }).release?.warnings).toEqual([
-      expect.stringContaining('--unpublish 5433'),
+      expect.stringMatching(/^Port 5433 of service db seems to be a database port.*`--unpublish 5433`/s),
     ]);
   });
 });
