@@ -194,6 +194,14 @@ it('rolls the app back to its first release', async () => {
   await ui.byRole('link', 'Rollback').wait();
 });
 
+it('stops and starts the app', async () => {
+  for (const action of ['Stop', 'Start']) {
+    await ui.click(action);
+    expect(await runOperation(action)).toMatch(/^Done in/);
+  }
+  expect(await greeting()).toBe('hello');
+});
+
 it('shows the logs and the charts, uploads over a private file, and reads it in a terminal', async () => {
   await ui.open(`app/${APP}`);
   await ui.byRole('slider', 'Requests').wait();

@@ -1,14 +1,16 @@
 // The commands with which a tenant works on their app's containers. The tests run in order, on one app.
 import { readFile, truncate } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { useOnlyCatalog } from '../../e2e/catalogs.ts';
 import { waitForPeer } from '../../e2e/peer-settings.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
 import { covey, eventually, must, record, runOn } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { createUserToken } from '../../e2e/web-ui.ts';
+import { dokployTemplate } from '../../support/templates.ts';
 
-const [APP, RENAMED, CRASHING] = ['one-off', 'one-off-renamed', 'crashing'];
+const [APP, RENAMED, CRASHING, INSTALLED] = ['one-off', 'one-off-renamed', 'crashing', 'installed'];
 const [TENANT, OTHER_TENANT] = ['runner', 'bystander'];
 const HOST = `www.${TENANT}.lab`;
 const WEB = `${APP}:web`;
@@ -83,7 +85,7 @@ async function forwardPort(target: string) {
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, RENAMED, CRASHING]) await removeApp(app);
+  for (const app of [APP, RENAMED, CRASHING, INSTALLED]) await removeApp(app);
   for (const user of [TENANT, OTHER_TENANT]) await covey('node1', 'user', 'remove', user);
   await must('node1', 'consul', 'kv', 'delete', '-recurse', 'covey/former-names/');
 }
@@ -139,6 +141,25 @@ describe('another tenant', () => {
     expect(up.all).toContain('--previous --failed');
     const logs = await cliAs(OTHER_TENANT, 'logs', CRASHING, '--previous');
     expect(logs.stdout, `${up.all}\n${logs.stderr}`).toContain(`rejected \${PASSWORD}`);
+  });
+
+  it('cannot use a domain outside their limits', async () => {
+    const flags = ['--domain', 'bank.example.lab', '--master', 'node1', '--yes'];
+    const { exitCode, stderr } = await cliAs(OTHER_TENANT, 'up', `./${CRASHING}`, ...flags);
+    expect(exitCode).not.toBe(0);
+    expect(stderr).toContain('bank.example.lab');
+    // The app would also fail if it started.
+    expect(stderr).not.toContain('--previous --failed');
+  });
+
+  it('installs a template, and owns its app', async () => {
+    const web = { build: { dockerfile_inline: `FROM ${BASE}` }, init: true, command: ['sleep', 'infinity'] };
+    const compose = JSON.stringify({ services: { web } });
+    cleanup.use(await useOnlyCatalog(dokployTemplate(INSTALLED, { compose })));
+    const flags = ['--master', 'node3', '--no-replica', '--yes'];
+    const { exitCode, all } = await cliAs(OTHER_TENANT, 'up', `catalog:${INSTALLED}`, ...flags);
+    expect(exitCode, all).toBe(0);
+    expect(await record(INSTALLED)).toMatchObject({ owner: OTHER_TENANT });
   });
 });
 

@@ -1,4 +1,5 @@
 // An app's data under other names: after a rename, in a copy, and after a destroy. The tests run in order.
+import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { configureSftpStore } from '../../e2e/sftp-store.ts';
 import { must, record } from '../../e2e/support.ts';
@@ -66,6 +67,11 @@ describe('a renamed app', () => {
     await covey('rollback', NEW, '--yes');
     expect(await fetchPage('node3', HOST, '/release')).toBe('one\n');
     expect(await notes()).toBe('text=first\n');
+  });
+
+  it('needs no service name in `covey cp`, because it has only one service', async () => {
+    await laptop.covey('', 'cp', `${NEW}:/data/notes`, 'downloaded');
+    expect(await readFile(laptop.pathOf('downloaded'), 'utf8')).toBe('text=first\n');
   });
 
   it('lists and verifies the backup from before the rename', async () => {

@@ -17,6 +17,7 @@ import {
   requestVia,
 } from '../../e2e/support.ts';
 import { startTraffic } from '../../e2e/traffic.ts';
+import { suggestionIn } from '../../e2e/up/laptop.ts';
 
 const HOST = 'start-stop.lab';
 
@@ -99,11 +100,12 @@ describe('covey stop', () => {
     await settlesAs('stopped');
   });
 
-  it('survives a move, and the app then starts with its data', async () => {
+  it('survives a move, and the command that a restart suggests starts the app with its data', async () => {
     const moved = await cli('move', app.name, '--to', 'node2', '--same-commit', '--wait');
     expect(moved).toContain('stays stopped');
     expect(await runningServices('node2')).toEqual([]);
-    await cli('start', app.name);
+    const { stderr } = await covey('node3', 'restart', app.name);
+    await must('node3', 'sh', '-c', suggestionIn(stderr, 'covey start'));
     expect(await runningServices('node2')).toEqual(['web', 'worker']);
     for (const node of NODES) expect((await get(node, '/notes')).body).toBe('text=kept\n');
     expect(await cli('app', 'history', app.name)).toMatch(/\bstop\b/);

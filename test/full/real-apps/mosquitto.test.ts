@@ -54,9 +54,10 @@ it('applies an edit in ./config with the command in the note', async () => {
   expect(await covey('up', '--plan')).not.toContain('Local changes');
 });
 
-it('lists the accepted warning in `up --plan`, but not in the plan of a move', async () => {
+it('lists the accepted warning in `up --plan`, but not in the plan of a move or a rollback', async () => {
   expect(await covey('up', '--plan')).toContain(WARNING);
   expect(await covey('move', APP, '--to', 'node2', '--plan', '--wait')).not.toContain(WARNING);
+  expect(await covey('rollback', APP, '--plan', '--wait')).not.toContain(WARNING);
 });
 
 it('serves a client that reconnects at once during a move, with all of its messages', async () => {

@@ -2,15 +2,18 @@
 // The tests run in order, on one app.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
+import { namedAppSource } from '../../../src/app/identity.ts';
 import { waitForPeer } from '../../e2e/peer-settings.ts';
-import { must } from '../../e2e/support.ts';
-import { GATEWAY } from '../../real-apps/client.ts';
+import { destroy, must } from '../../e2e/support.ts';
+import { GATEWAY, PASSWORD } from '../../real-apps/client.ts';
 import {
+  BALLAST_ROWS,
   expectServing,
   expectUndone,
   type Fault,
   loseMasterAt,
   NAME,
+  PRINT_FACTS,
   PROJECT,
   pauseAt,
   useOutdatedDatabase,
@@ -94,6 +97,17 @@ const FAULTS: Record<string, Fault> = {
 it.each(Object.entries(FAULTS))('%$: leaves the old version serving every row if %s', (_name, fault) =>
   expectUndone(reader, fault),
 );
+
+it('a preview converts its copy of the data, and leaves the old version serving', async () => {
+  onTestFinished(() => destroy(namedAppSource(NAME).repo, 'preview'), 120_000);
+  const variables = ['DB_PASSWORD=database-sesame-0815', `ADMIN_PASSWORD=${PASSWORD}`];
+  await reader.covey('env', 'set', NAME, ...variables.map((each) => `COVEY_PREVIEW_${each}`));
+  await reader.covey('app', 'preview', NAME, '.');
+  expect(await reader.covey('exec', `${NAME}_preview`, 'db', '--', ...PRINT_FACTS)).toBe(
+    `17|${BALLAST_ROWS}`,
+  );
+  await expectServing(reader, 15);
+});
 
 describe('a power cut', () => {
   async function boot(...nodes: string[]): Promise<void> {

@@ -1,8 +1,10 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { eventually, must } from '../../e2e/support.ts';
+import * as lab from '../../../lab/lab.ts';
+import { eventually, must, record } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { bodyOf, browser } from '../../real-apps/browser.ts';
+import { restoreNode } from '../../real-apps/life-cycle.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
@@ -62,10 +64,19 @@ it('a move holds requests', async () => {
   await expectServedFrom('node2', 'two');
 });
 
-it('a failover test passes', async () => {
+it('a failover test passes, and the domain follows an automatic failover', async () => {
   await eventually(
     () => covey('status', '--all').catch(String),
     (text) => /home .* automatic$/m.test(text),
   );
   await covey('failover', 'test', APP);
+  onTestFinished(() => restoreNode('node2', APP), 240_000);
+  await lab.kill('node2');
+  await eventually(
+    () => record(APP),
+    (current) => current?.master === 'node1',
+    120_000,
+    1_000,
+  );
+  await expectServedFrom('node1', 'two');
 });

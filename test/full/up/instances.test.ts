@@ -5,7 +5,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { must, NODES, record } from '../../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
+import {
+  createLaptop,
+  fetchPage,
+  type Laptop,
+  postForm,
+  removeApp,
+  suggestionIn,
+} from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE, notesCompose } from '../../e2e/up/notes-project.ts';
 import { ON_NODES } from './use-project.ts';
 
@@ -96,7 +103,7 @@ describe('two instances of one directory', () => {
 });
 
 describe('a git repository', () => {
-  it('is deployed from a subdirectory, with a TCP port on every node', async () => {
+  it('is deployed from a subdirectory, with a TCP port on every node, and gets the suggested domain', async () => {
     const files = {
       'deploy/compose.yaml': `services:
   web:
@@ -110,10 +117,12 @@ describe('a git repository', () => {
     const { http } = await lab.publish(laptop.pathOf('from-git'), 'up-source', 'master');
     await must('node1', 'covey', 'domain', 'base', '--remove');
     const source = [http, '--branch', 'master', '--path', 'deploy'];
-    await laptop.covey('.', 'up', ...source, '--name', 'from-git', '--yes');
+    const output = await laptop.covey('.', 'up', ...source, '--name', 'from-git', '--yes');
     for (const node of NODES) {
       const response = await fetch(`http://${await lab.address(node)}:9322/notes`);
       expect(await response.text()).toBe('committed\n');
     }
+    await laptop.paste(suggestionIn(output, 'domain add').replace('HOST', 'from-git.up.lab=web:8000'));
+    expect(await fetchPage('node3', 'from-git.up.lab', '/notes')).toBe('committed\n');
   });
 });

@@ -1,8 +1,8 @@
 // An app that needs setup commands before its first start. The tests run in order, on one app.
 
-import { beforeAll, expect, it } from 'vitest';
-import { eventually, must, record } from '../../e2e/support.ts';
-import { fetchPage } from '../../e2e/up/laptop.ts';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { covey as coveyOn, eventually, must, record } from '../../e2e/support.ts';
+import { fetchPage, suggestionIn } from '../../e2e/up/laptop.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
@@ -16,7 +16,7 @@ const COMPOSE = `services:
     command: sh -c 'test -s /data/key && test -s /state/config && exec perl /srv/server.pl'
     environment: [GREETING]
     volumes: ["./data:/data"]
-  db: {image: "debian:trixie-slim", init: true, command: sleep infinity}
+  db: {image: "debian:trixie-slim", init: true, command: sleep infinity, secrets: [key]}
   setup:
     build: tool
     profiles: [tools]
@@ -28,8 +28,14 @@ const COMPOSE = `services:
     volumes: ["own:/own"]
 volumes:
   own:
+secrets:
+  key: {external: true}
 `;
-const { covey, attempt, write } = useProject(APP);
+
+afterAll(async () => {
+  await coveyOn('node1', 'secret', 'remove', `covey://apps/${APP}`, 'key', '--branch', 'covey-up');
+});
+const { covey, attempt, paste, write } = useProject(APP);
 
 const running = () => must('node1', 'docker', 'ps', '--quiet', '--filter', 'name=needssetup');
 const shellIn = (service: string, script: string) => covey('run', APP, service, '--', 'sh', '-c', script);
@@ -46,6 +52,13 @@ beforeAll(async () => {
     config: 'copied-config\n',
   };
   await write(files, NOTES_TEMPLATE);
+});
+
+it('the first `up` suggests a command that sets its missing secret', async () => {
+  const { all } = await attempt('up', '--no-start', ...ON_NODES);
+  expect(await paste(`printf made-up-key | ${suggestionIn(all, 'secret set')}`)).toContain(
+    'Saved secret key',
+  );
 });
 
 it('--no-start creates the app and its volumes, and starts nothing', async () => {

@@ -104,9 +104,15 @@ it('has also replaced the service that reads the files of the changed one', asyn
 /** With this setting, a broken release replaces everything but Redis. */
 const proxy = `environment: {BROKEN: "\${BROKEN:-}"}`;
 
-it('restores a kept Redis without losing the writes that it had only in memory', async () => {
+it('removes a service without restarting Redis', async () => {
+  const started = await startOf('cache');
   await write({ 'compose.yaml': composeFile({ proxy }) });
   await covey('up', '--yes');
+  expect(await must('node1', 'docker', 'ps', '--all', '--quiet', '--filter', `name=${APP}-filler`)).toBe('');
+  expect(await startOf('cache')).toBe(started);
+});
+
+it('restores a kept Redis without losing the writes that it had only in memory', async () => {
   await redis('set', 'confirmed', 'yes');
   await deployBrokenRelease();
   expect([await redis('get', 'confirmed'), await redis('exists', 'from-broken')]).toEqual(['yes', '0']);

@@ -134,6 +134,11 @@ it("keeps a service's anonymous volume through that undo and a replacement", asy
   expect(await covey('exec', APP, 'worker', '--', 'ls', '/scratch')).toBe('kept');
 });
 
+it('replaces only the changed service in a rollback of the code', async () => {
+  expect((await change(['rollback', APP, '--code-only', '--yes'])).restarted).toEqual(['worker']);
+  expect(await covey('exec', APP, 'worker', '--', 'printenv', 'QUEUE')).toBe('mail');
+});
+
 it('refuses start-first for a service with a volume', async () => {
   const { output, restarted } = await change(['up', '--yes', '--start-first', 'store'], INVALID);
   expect(output).toContain('`--start-first store` cannot be used with volume data');

@@ -89,3 +89,12 @@ it("lets the mail server see its clients after the warning's steps", async () =>
   const seen = await must('node2', 'bash', '-c', `cat </dev/tcp/${address}/2525`);
   expect(seen).toBe(await lab.address('node2'));
 });
+
+it('reports a site that has lost its protection, until the suggested command declares it public', async () => {
+  const exposure = async () => (await attempt('status')).all.match(/.*to everyone.*\n?.*/)?.[0] ?? '';
+  await covey('domain', 'unprotect', APP);
+  const problem = await eventually(exposure, (text) => text.includes(USERS), 90_000, 1_000);
+  await paste(suggestionIn(problem, '--ignore-label'));
+  await eventually(exposure, (text) => text === '', 15_000, 1_000);
+  expect(await fetchPage('node1', 'admin.labels.lab', '/release')).toBe('private\n');
+});

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { covey, must, publish } from '../../e2e/support.ts';
-import { removeApp } from '../../e2e/up/laptop.ts';
+import { removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 import { ON_NODES } from './use-project.ts';
 
 const APP = 'reused';
@@ -56,6 +56,10 @@ it("keeps a destroyed app's data for a new app of its name, until it is deleted"
   await runSuggestion('snapshot restore');
   expect(await inApp('cat /data/notes')).toBe('last\n');
   await expect.poll(notices, WAIT).toEqual([]);
+
+  const unknown = `${APP}_notes@2020-01-01T00:00:00.000001`;
+  const refused = await covey('node2', 'snapshot', 'restore', APP, '--snapshot', unknown, '--yes');
+  expect(await must('node2', 'sh', '-c', suggestionIn(refused.stderr, 'snapshot list'))).toContain('@+');
 
   await cli('snapshot', 'remove', APP, '--all', '--yes', '--wait');
   expect(await cli('snapshot', 'list', APP)).not.toContain('@+');

@@ -31,7 +31,7 @@ it.concurrent('a container of user 1000 writes to its mounts, and gets .env and 
   web:
     build: .
     user: "1000:1000"
-    volumes: [".:/app", "./config:/config", "./state.json:/state.json"]
+    volumes: [".:/app", "./config:/config", "./state.json:/state.json", "/srv/covey-owners:/outside"]
 `,
     Dockerfile: `${DOCKERFILE}COPY .env /built.env\n`,
     '.env': 'TITLE=made-up-title\n',
@@ -40,11 +40,14 @@ it.concurrent('a container of user 1000 writes to its mounts, and gets .env and 
     'state.json': '{}',
   });
   await execa('chown', ['--recursive', '1000:1000', laptop.pathOf('owners')]);
-  expect(await laptop.covey('owners', 'up', ...ON_NODES)).toContain('copies these env files');
+  expect(await laptop.covey('owners', 'up', '--data', '/srv/covey-owners', ...ON_NODES)).toContain(
+    'copies these env files',
+  );
   const write = 'touch /app/new /app/tmp/pid /config/state /state.json && rm /app/new /app/tmp/pid';
   expect(await inContainer('owners', `${write} && cat /built.env /app/.env`)).toBe(
     'TITLE=made-up-title\nTITLE=made-up-title',
   );
+  expect(await inContainer('owners', 'stat -c %u:%g /outside')).toBe('1000:1000');
   expect(await findLeaks('made-up-title')).toEqual([]);
 
   await rename(laptop.pathOf('owners'), laptop.pathOf('moved'));
