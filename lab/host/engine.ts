@@ -9,6 +9,7 @@ import { aptInstall } from './apt.ts';
 
 const logFile = '/var/log/covey-dockerd.log';
 const pidFile = '/var/run/docker.pid';
+const containerdPidFile = '/var/run/docker/containerd/containerd.pid';
 
 export interface Engine {
   version: string;
@@ -49,7 +50,8 @@ export async function ensureDocker(log: Log, signal?: AbortSignal): Promise<Engi
 }
 
 async function startEngine(signal?: AbortSignal): Promise<Engine> {
-  await removeStalePidFile();
+  await removeStalePidFile(pidFile, 'dockerd');
+  await removeStalePidFile(containerdPidFile, 'containerd');
   await mkdir('/var/log', { recursive: true });
   const out = await open(logFile, 'a');
   const child = spawn('dockerd', ['--pidfile', pidFile, '--mtu', String(await hostMtu())], {
@@ -73,16 +75,16 @@ async function startEngine(signal?: AbortSignal): Promise<Engine> {
 }
 
 /**
- * Removes the PID file of a killed dockerd. dockerd refuses to start if another process has since
+ * Removes the PID file of a killed program. dockerd fails to start if another process has since
  * reused that PID.
  */
-async function removeStalePidFile(): Promise<void> {
+async function removeStalePidFile(path: string, program: string): Promise<void> {
   // The file is usually missing. If it is unreadable, dockerd reports that.
-  const text = await readFile(pidFile, 'utf8').catch(() => undefined);
+  const text = await readFile(path, 'utf8').catch(() => undefined);
   if (text === undefined) return;
-  // The read fails if the process is gone or exiting, so it is not a running dockerd.
+  // The read fails if the process is gone or exiting, so it is not the running program.
   const command = await readFile(`/proc/${Number(text)}/comm`, 'utf8').catch(() => '');
-  if (command.trim() !== 'dockerd') await rm(pidFile, { force: true });
+  if (command.trim() !== program) await rm(path, { force: true });
 }
 
 /**
