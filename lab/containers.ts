@@ -26,7 +26,7 @@ export function engineOptions(cgroupVersion: string): string[] {
   return options;
 }
 
-/** Returns `engineOptions` plus the options for storing the engine's data on the lab's disk. */
+/** Returns `engineOptions` plus the options for access to the machines' disks. */
 export function diskOptions(cgroupVersion: string): string[] {
   const disk = ['--volume', `${names.store}:/store`, '--env', `LAB_TEMPLATE=${template}`];
   return [...engineOptions(cgroupVersion), ...disk];

@@ -4,7 +4,7 @@ import { machineImages } from './host/images.ts';
 import { type Log, pipe, step, until } from './run.ts';
 import { images, label, names } from './settings.ts';
 
-// The disk file is sparse, so it occupies only the space in use.
+// A disk's file is sparse, so it occupies only the space in use.
 const DISK_SIZE = '200G';
 const TEMPLATE_CONTAINER = 'covey-lab-template';
 /** The directory on each machine that contains the scripts from lab/images/machine. */
@@ -12,8 +12,8 @@ export const SCRIPTS_DIR = '/usr/local/lib/covey-lab';
 const MARKER_FILE = '/var/lib/docker/covey-images';
 
 /**
- * Runs a `disk.sh` command on the disk that stores the engines' data. The script runs in a
- * temporary container, so the host needs no BTRFS tools and no mounts.
+ * Runs a `disk.sh` command on the machines' disks. The script runs in a temporary container, so the
+ * host needs no file system tools and no mounts.
  */
 export function runDiskCommand(
   command: 'init' | 'clone' | 'drop' | 'images',
@@ -31,6 +31,11 @@ export function runDiskCommand(
     ...diskOptions(cgroupVersion),
   ];
   return docker(['run', ...options, images.machine, `${SCRIPTS_DIR}/disk.sh`, command, ...args]);
+}
+
+/** Writes out a machine's system disk, so that a power cut cannot damage what the lab has installed. */
+export async function syncSystemDisk(container: string): Promise<void> {
+  await mustExec(container, ['sync', '--file-system', '/var/lib/docker']);
 }
 
 /**
@@ -83,8 +88,8 @@ export async function syncImages(
 }
 
 /**
- * Creates the disk and updates its template, which is an engine's data directory with all images
- * loaded. Each new machine gets a snapshot of the template. Only changed images are loaded.
+ * Creates or updates the template, which is a system disk whose engine has all images loaded. Each
+ * new machine gets a copy of the template. Only changed images are loaded.
  */
 export async function ensureTemplate(
   ids: Map<string, string>,

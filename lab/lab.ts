@@ -3,7 +3,7 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { CoveyError } from '../src/lib/errors.ts';
 import { ensureNetwork, execIn } from './containers.ts';
-import { ensureTemplate, runDiskCommand, syncImages, waitForEngine } from './disk.ts';
+import { ensureTemplate, runDiskCommand, syncImages, syncSystemDisk, waitForEngine } from './disk.ts';
 import { addressOf, containersLabelled, docker, inspect } from './docker.ts';
 import { exclusive } from './exclusive.ts';
 import { ensureGitServer, type Published, publishDirectory } from './git-server.ts';
@@ -20,7 +20,7 @@ import {
 } from './machines.ts';
 import { withPeerImage } from './past-peer.ts';
 import { buildPeer, buildPeerPackage, loadPeerImage } from './peer-image.ts';
-import { cutPower } from './power-cut.ts';
+import { cutPower, killMachines } from './power-cut.ts';
 import { type Log, pipe, type RunOptions, type RunResult, step } from './run.ts';
 import { images, label, names, root, SERVER_RELEASES, systemdImage } from './settings.ts';
 import { composeUp, probes, waitFor } from './stack.ts';
@@ -124,6 +124,7 @@ async function deploySources(
         await buildPeer(container, peerBuild, ids.get(images.peerDeps) ?? '');
         await shortenHealthWatch(container);
         await composeUp(name, signal);
+        await syncSystemDisk(container);
       }),
     ),
   );
@@ -197,6 +198,7 @@ export async function copyImageToMachines(tag: string, signal?: AbortSignal): Pr
     if (inspected.stdout.trim() === id) continue;
     const load = ['docker', 'exec', '-i', machine, 'docker', 'load', '--quiet'];
     await pipe(['docker', 'save', tag], load, signal);
+    await syncSystemDisk(machine);
   }
 }
 
@@ -245,10 +247,10 @@ export async function exec(
   return result;
 }
 
-/** Cuts a machine's power, which kills all its processes at once. */
+/** Cuts a machine's power. All its processes die at once, and its disks lose all unsynced data. */
 export async function kill(node: string): Promise<void> {
   const container = await mustExist(node);
-  await cutPower(['kill'], [container]);
+  await cutPower(container);
 }
 
 /**
@@ -265,7 +267,7 @@ export function remove(node: string, options: LabOptions): Promise<void> {
   return withLabLock(options, async () => {
     const container = await mustExist(node);
     const { cgroupVersion } = await ensureDocker(options.log, options.signal);
-    await cutPower(['rm', '-f', '-v'], [container]);
+    await killMachines(['rm', '-f', '-v'], [container]);
     await runDiskCommand('drop', cgroupVersion, [node]);
   });
 }
@@ -295,7 +297,7 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
   const machines = await machineNames();
   if (containers.length > 0) {
     await step(log, `${containers.length} containers removed`, () =>
-      cutPower(['rm', '-f', '-v'], containers),
+      killMachines(['rm', '-f', '-v'], containers),
     );
   }
   const hasStore = await inspect('volume', names.store, '{{.Name}}');

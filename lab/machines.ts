@@ -3,7 +3,7 @@ import { containerStatus, copyInto, diskOptions, mustExec } from './containers.t
 import { runDiskCommand, waitForEngine } from './disk.ts';
 import { docker, inspect } from './docker.ts';
 import type { Machine } from './identity.ts';
-import { cutPower } from './power-cut.ts';
+import { killMachines } from './power-cut.ts';
 import { digest, images, label, names } from './settings.ts';
 
 const configLabel = `${label}.config`;
@@ -46,7 +46,7 @@ export async function removeForeignMachines({ identity, cgroupVersion }: Machine
     return name === '' || owner === identity ? [] : [name];
   });
   if (others.length === 0) return [];
-  await cutPower(['rm', '-f', '-v'], others);
+  await killMachines(['rm', '-f', '-v'], others);
   const nodes = others.map((container) => container.replace(names.machine(''), ''));
   await runDiskCommand('drop', cgroupVersion, nodes);
   return nodes.sort();
@@ -63,7 +63,7 @@ export async function prepareMachines(machines: readonly Machine[], host: Machin
     const container = names.machine(machine.name);
     const current = await inspect('container', container, `{{index .Config.Labels "${configLabel}"}}`);
     if (current === desiredConfig) continue;
-    if (current !== undefined) await cutPower(['rm', '-f', '-v'], [container]);
+    if (current !== undefined) await killMachines(['rm', '-f', '-v'], [container]);
     fresh.push(machine.name);
   }
   if (fresh.length === 0) return;

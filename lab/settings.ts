@@ -14,10 +14,7 @@ export const label = 'covey.lab';
 
 export const names = {
   network: 'covey-lab',
-  /**
-   * The Docker volume that contains the machines' volume stores and the sparse BTRFS file with the
-   * engines' data.
-   */
+  /** The Docker volume that contains the machines' system disks and volume stores. */
   store: 'covey-lab-store',
   /** The Docker volume with the `node_modules` of temporary machines. */
   modules: 'covey-lab-modules',

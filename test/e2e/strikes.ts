@@ -88,6 +88,10 @@ export const STRIKES = {
     strike: ({ third }) => must(third, 'consul', 'snapshot', 'restore', BACKUP),
     settle: resolveRecordConflicts,
   },
+  'two machines are off': {
+    strike: ({ old, next }) => Promise.all([old, next].map((node) => lab.kill(node))),
+    repair: ({ old, next }) => Promise.all([old, next].map((node) => lab.start(node))),
+  },
   'every node is off': {
     strike: () => Promise.all(NODES.map((node) => lab.kill(node))),
     repair: () => Promise.all(NODES.map((node) => lab.start(node))),
@@ -100,7 +104,7 @@ export const STRIKES = {
       }
     },
     repair: async ({ third }, idleApps) => {
-      for (const name of idleApps) await must(third, 'covey', 'restore', name, '--yes', '--wait');
+      for (const name of idleApps) await must(third, 'covey', 'snapshot', 'restore', name, '--yes', '--wait');
     },
   },
   'unrelated containers mount all volumes': {
@@ -132,8 +136,8 @@ export type StrikeName = keyof typeof STRIKES;
 /** Restores the cached records to Consul until no node reports a conflict. */
 async function resolveRecordConflicts(): Promise<void> {
   const resolveOn = async (node: NodeName) => {
-    const found = await covey(node, 'records');
-    if (found.exitCode === 1) await covey(node, 'records', 'restore', '--yes');
+    const found = await covey(node, 'cluster', 'records');
+    if (found.exitCode === 1) await covey(node, 'cluster', 'records', 'restore', '--yes');
     return found;
   };
   for (const node of NODES)

@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { aptInstall } from '../../lab/host/apt.ts';
+import { root } from '../../lab/settings.ts';
 import { runCommand } from '../../src/lib/command.ts';
 import { sleep } from '../../src/lib/sleep.ts';
 
@@ -17,6 +18,8 @@ export interface BtrfsMount {
   failWrites(): Promise<void>;
   /** Ends `failWrites`, and mounts the file system again. */
   repair(): Promise<void>;
+  /** Discards the data that has not reached the disk, and mounts the file system again. */
+  cutPower(): Promise<void>;
   /** Unmounts the file system and deletes its image file. */
   dispose(): Promise<void>;
 }
@@ -32,6 +35,17 @@ export async function makeBtrfs(size = '512M', parent = tmpdir()): Promise<Btrfs
   await runCommand('mkfs.btrfs', ['-q', image]);
   await runCommand('mount', ['-o', 'loop', image, mount]);
   let isFailing = false;
+
+  async function remount(): Promise<void> {
+    await runCommand('umount', [mount]);
+    // Another test's mount namespace may keep the failed file system alive for a moment.
+    for (let attempt = 1; ; attempt++) {
+      const accept = attempt < MOUNT_ATTEMPTS ? [0, MOUNT_FAILURE_STATUS] : [0];
+      if ((await runCommand('mount', ['-o', 'loop', image, mount], { accept })).exitCode === 0) return;
+      await sleep(MOUNT_RETRY_MS);
+    }
+  }
+
   return {
     path: mount,
     async failWrites() {
@@ -40,13 +54,11 @@ export async function makeBtrfs(size = '512M', parent = tmpdir()): Promise<Btrfs
     },
     async repair() {
       await runCommand('chattr', ['-i', image]);
-      await runCommand('umount', [mount]);
-      // Another test's mount namespace may keep the failed file system alive for a moment.
-      for (let attempt = 1; ; attempt++) {
-        const accept = attempt < MOUNT_ATTEMPTS ? [0, MOUNT_FAILURE_STATUS] : [0];
-        if ((await runCommand('mount', ['-o', 'loop', image, mount], { accept })).exitCode === 0) return;
-        await sleep(MOUNT_RETRY_MS);
-      }
+      await remount();
+    },
+    async cutPower() {
+      await runCommand('sh', [path.join(root, 'lab/images/machine/disconnect-disk.sh'), image]);
+      await remount();
     },
     async dispose() {
       if (isFailing) await runCommand('chattr', ['-i', image]);

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Boots a lab machine: mounts its disk and volume store, starts DNS and the Docker Engine, and runs
+# Boots a lab machine: mounts its system disk and volume store, starts DNS and the Docker Engine, and runs
 # node/install.sh as at every boot of a node.
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
@@ -9,9 +9,16 @@ set -eu
 mount --make-rshared /
 parent=$(prepare_cgroups)
 prepare_iptables
-mount_disk /var/lib/docker "machines/$LAB_NODE"
-# The volume store is a sparse file, because all lab machines share the developer's disk.
+system_disk=/store/$LAB_NODE.disk
 store=/store/$LAB_NODE.img
+loop_nodes
+wait_until_detached "$system_disk" "$store"
+# A power cut keeps what has reached the file, so flushes to the host's disk would only cost time.
+mount_system_disk "$system_disk" discard,nobarrier \
+  /var/lib/docker /var/lib/covey /deploy /srv /etc/covey/consul/cluster
+# The installer restricts these directories only if it creates them.
+chmod 700 /var/lib/covey /deploy
+# The volume store is a sparse file, because all lab machines share the developer's disk.
 if [ ! -e "$store" ]; then
   truncate -s 50G "$store.new"
   mkfs.btrfs -q "$store.new"

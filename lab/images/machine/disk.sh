@@ -1,42 +1,33 @@
 #!/bin/sh
-# Manages the lab's disk: a sparse BTRFS file with one subvolume for each template variant and one
-# for each machine's engine data.
-#   disk.sh init SIZE       create the disk and the template if they are missing
-#   disk.sh clone NODE...   copy the template for the machines that have no engine data
-#   disk.sh drop NODE...    remove the machines' engine data and volume stores
+# Manages the machines' disks, which are sparse files. NODE.img is a machine's volume store.
+# NODE.disk is its system disk, with ext4, which starts as a copy of the template.
+#   disk.sh init SIZE       create the template if it is missing
+#   disk.sh clone NODE...   copy the template for the machines that have no system disk
+#   disk.sh drop NODE...    remove the machines' disks
 #   disk.sh images          list the template's images, one "TAG ID" per line
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
 command=$1
 shift
-if [ "$command" = init ] && [ ! -e $disk ]; then
-  truncate -s "$1" $disk.new
-  chattr +C $disk.new 2> /dev/null || true # only needed if the host uses BTRFS
-  mkfs.btrfs -q -m single $disk.new
-  mv $disk.new $disk
-fi
-[ -e $disk ] || exit 0
-mount_disk /mnt
-cd /mnt
 case $command in
   init)
-    [ -d "$LAB_TEMPLATE" ] || btrfs subvolume create "$LAB_TEMPLATE" > /dev/null
-    mkdir -p machines
+    [ ! -e "$template" ] || exit 0
+    rm -f "$template.new"
+    truncate -s "$1" "$template.new"
+    # These options keep the file sparse, and let kernels before 5.15 mount it.
+    mkfs.ext4 -q -J size=64 -E assume_storage_prezeroed=1 -O ^orphan_file "$template.new"
+    mv "$template.new" "$template"
     ;;
   clone)
+    loop_nodes
+    wait_until_detached "$template"
     for node in "$@"; do
-      [ -d "machines/$node" ] && continue
-      btrfs subvolume snapshot "$LAB_TEMPLATE" "machines/$node" > /dev/null
-      rm -f "machines/$node/engine-id" # each engine generates its own ID
+      [ ! -e "/store/$node.disk" ] || continue
+      cp --reflink=auto "$template" "/store/$node.disk.new"
+      mv "/store/$node.disk.new" "/store/$node.disk"
     done
     ;;
-  drop)
-    for node in "$@"; do
-      [ ! -d "machines/$node" ] || btrfs subvolume delete "machines/$node" > /dev/null
-      rm -f "/store/$node.img"
-    done
-    ;;
-  images) cat "$LAB_TEMPLATE/covey-images" 2> /dev/null || true ;;
+  drop) for node in "$@"; do rm -f "/store/$node.disk" "/store/$node.img"; done ;;
+  # debugfs prints nothing to standard output if the file is missing.
+  images) debugfs -c -R 'cat /var/lib/docker/covey-images' "$template" 2> /dev/null ;;
 esac
-cd /
-umount /mnt

@@ -1,5 +1,5 @@
 # Shared by the scripts of a lab machine.
-disk=/store/store.img
+template=/store/$LAB_TEMPLATE.disk
 
 # Creates the loop device nodes. Those that the host or other machines use are missing from this
 # container's /dev.
@@ -10,13 +10,28 @@ loop_nodes() {
   done
 }
 
-# mount_disk TARGET [SUBVOLUME]: mounts the lab's disk. All machines must share one loop device,
-# because BTRFS would see two as different disks with the same identity. mount(8) reuses an existing
-# device, and the lock stops two machines from each creating one. The last unmount releases it.
-mount_disk() {
-  loop_nodes
-  mkdir -p "$1"
-  flock /store/lock mount -o "loop,noatime,subvol=${2:-/}" $disk "$1"
+# wait_until_detached FILE...: waits until no loop device uses the files. The kernel releases those
+# of a stopped container a moment after it has exited.
+wait_until_detached() {
+  for file in "$@"; do
+    tries=600
+    while [ -n "$(losetup --associated "$file")" ]; do
+      tries=$((tries - 1))
+      [ $tries -gt 0 ] || { echo "$file is still attached to a loop device." >&2 && exit 1; }
+      sleep 0.1
+    done
+  done
+}
+
+# mount_system_disk FILE OPTIONS DIRECTORY...: mounts a system disk, and keeps the directories on it.
+mount_system_disk() {
+  mkdir -p /disk
+  mount -o "loop,noatime,$2" "$1" /disk
+  shift 2
+  for directory in "$@"; do
+    mkdir -p "/disk$directory" "$directory"
+    mount --bind "/disk$directory" "$directory"
+  done
 }
 
 # Prepares a cgroup for nested containers, and prints the value for dockerd's --cgroup-parent.

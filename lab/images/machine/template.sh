@@ -1,11 +1,14 @@
 #!/bin/sh
-# Runs the template's engine, only to load images into it. Every machine starts from a snapshot of
-# its data.
+# Runs the template's engine, only to load images into it. Every machine starts from a copy of
+# its disk.
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
 parent=$(prepare_cgroups)
-mount_disk /var/lib/docker "$LAB_TEMPLATE"
+loop_nodes
+wait_until_detached "$template"
+mount_system_disk "$template" discard /var/lib/docker
 start_engine --bridge none --iptables=false --ip6tables=false
+rm -f /var/lib/docker/engine-id # Each machine generates its own ID.
 touch /run/lab-ready
 trap : TERM INT
 wait $engine || true

@@ -4,7 +4,7 @@
 #   GET /notes    returns all notes
 #   GET /round    returns the variable ROUND
 #   GET /peer     returns the request's host and the headers that identify the client
-# With STORE=HOST:PORT, that server has the notes.
+# With STORE=HOST:PORT, that server has the notes. With UNSYNCED, a note is confirmed before it is on the disk.
 use strict;
 use warnings;
 use IO::Socket::INET;
@@ -42,6 +42,7 @@ while (my $client = $server->accept) {
         read $client, my $text, $headers{'content-length'} || 0;
         open my $file, '>>', $notes or die "$notes: $!";
         print {$file} "$text\n";
+        $file->flush && $file->sync or die "$notes: $!" unless $ENV{UNSYNCED};
         close $file or die "$notes: $!";
         ($status, $body) = ('201 Created', "$text\n");
     }
