@@ -47,5 +47,7 @@ export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseF
     schema: storedLeaseSchema.nullable(),
     empty: null,
     loss: logStateLoss(logger, 'apps with automatic failover are frozen until Consul responds'),
+    // After a power cut, the node must know every app that another node may have taken over.
+    sync: true,
   });
 }

@@ -1,7 +1,7 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { readIfExists, writeIfChanged } from '../lib/files.ts';
+import { readIfExists, syncDirectory, writeIfChanged } from '../lib/files.ts';
 import { singleLine } from '../lib/output-block.ts';
 import {
   assertSubvolume,
@@ -23,8 +23,8 @@ const REPLACED_PREFIX = '.old@';
 export interface VolumeReplacer {
   /**
    * Creates or replaces a volume with the subvolume that `make` creates. The subvolume is renamed
-   * into place, so a partial volume is never visible. Leftovers are deleted. If that fails, the
-   * call still succeeds and `blockingLeftovers` reports them.
+   * into place, so a partial volume is never visible, and the rename is flushed to disk. Leftovers
+   * are deleted. If that fails, the call still succeeds and `blockingLeftovers` reports them.
    */
   replace(volume: string, make: (staging: string) => Promise<void>): Promise<void>;
   /** Returns the leftovers that could not be deleted and still exist. */
@@ -110,6 +110,7 @@ export async function openVolumeReplacer(
       try {
         await make(staging(volume));
         await moveIntoPlace(volume);
+        await syncDirectory(volumesDir);
       } finally {
         // This ignores the caller's signal, because the leftovers must also be removed after an
         // abort.

@@ -2,6 +2,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
+import { syncDirectory } from '../lib/files.ts';
 import {
   assertBtrfs,
   type BtrfsOptions,
@@ -48,7 +49,8 @@ import { disableCopyOnWrite } from './transfer/copy-on-write.ts';
 
 /**
  * The volumes and snapshots of a node, in Buttervolume's layout. Calls for the same volume run one
- * at a time. Errors: `invalid` for a bad volume name, `conflict` if a plain directory has the
+ * at a time. Every change except the removal of a snapshot survives a power cut once its call has
+ * returned. Errors: `invalid` for a bad volume name, `conflict` if a plain directory has the
  * volume's path. That directory is left unchanged.
  */
 export interface VolumeStore {
@@ -303,6 +305,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
         if (!(await subvolumeExists(target))) return false;
         await deleteSubvolume(target, { signal });
         await unmarkProvisional(volumesDir, volume);
+        await syncDirectory(volumesDir);
         return true;
       });
     },
@@ -356,6 +359,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
         );
         const divergedName = (name: string) => `${name}@+${DIVERGED_LABEL}`;
         for (const { name } of later) await rename(snapshotPath(name), snapshotPath(divergedName(name)));
+        if (later.length > 0) await syncDirectory(snapshotsDir);
         return later.map(({ name }) => divergedName(name));
       });
     },
@@ -387,6 +391,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
             });
           await rename(snapshotPath(name), snapshotPath(renamed));
         }
+        await syncDirectory(snapshotsDir);
       }),
 
     async removeSnapshot(snapshot, { signal } = {}) {
