@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
+import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isAccessible } from '../../lib/files.ts';
 import type { LayerFile } from './image-archive.ts';
@@ -25,6 +26,24 @@ const imageDirsOf = ({ root, isContainerd }: DockerStorage) =>
 export const canReadImageStore = async (storage: DockerStorage): Promise<boolean> =>
   // A host may deny the peer's container access to Docker's directories, as SELinux does.
   (await Promise.all(imageDirsOf(storage).map(isAccessible))).includes(true);
+
+/**
+ * Writes the files of all images to the disk. Docker records a layer without doing so, and after a
+ * power cut it would use the layer with empty files.
+ * @param otherPaths paths whose file systems are synced too
+ */
+export async function syncStoredImages(
+  engine: Pick<ImageApi, 'storage'>,
+  signal: AbortSignal,
+  otherPaths: readonly string[] = [],
+): Promise<void> {
+  const visible: string[] = [];
+  for (const dir of imageDirsOf(await engine.storage({ signal })))
+    if (await isAccessible(dir)) visible.push(dir);
+  // Without arguments, the command syncs all file systems.
+  const args = visible.length > 0 ? ['--file-system', ...visible, ...otherPaths] : [];
+  await runCommand('sync', args, { signal, timeoutMs: 0 });
+}
 
 /**
  * Reads an image directly from Docker's storage.

@@ -56,6 +56,8 @@ export interface BuildDeps {
   copyImagesFromNode: CopyImagesFromNode | undefined;
   registry: Pick<ImageRegistry, 'has' | 'pull'>;
   trackPull?: TrackPull;
+  /** Writes a release's directory and Docker's images to the disk. */
+  syncRelease?: (folder: string, signal: AbortSignal) => Promise<void>;
   /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
   logLimits: ContainerLogLimits | undefined;
 }
@@ -223,6 +225,7 @@ export const buildStep = defineNodeStep({
     await compose.pin(folder, project, { images: named, logLimits, tenant, members });
     await createMountPoints(folder);
     await linkDataFiles(folder, (volume) => deps.store.volumePath(volume));
+    await deps.syncRelease?.(folder, signal);
     for (const service of action.origins ? Object.keys(declared) : others)
       await engine.untagImage(aliasOf(project, service), { signal });
     const redundant = await findRedundantTags(engine, { project, declared, ids, signal });

@@ -4,6 +4,7 @@ import { clusterCredentialDirs } from '../../config/live-settings.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import { createRegistry, type ImageRegistry } from '../../docker/images/registry.ts';
 import { createTagLister } from '../../docker/images/registry-api/tags.ts';
+import { syncStoredImages } from '../../docker/images/stored-images.ts';
 import type { TrackPull } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
 import { databaseSteps, imageSteps } from '../../engine/actions/table.ts';
@@ -104,6 +105,7 @@ export function imagesFeature(
         engine: { ...docker, tagImage: (...args) => withoutRemovals(() => docker.tagImage(...args)) },
         registry,
         trackPull,
+        syncRelease: (folder, signal) => syncStoredImages(docker, signal, [folder]),
         store,
         tenants,
         copyImagesFromNode,
@@ -114,6 +116,7 @@ export function imagesFeature(
         redactorOf: compose.redactor,
       },
     ],
+    tasks: { 'incomplete images': transfers.discardLeftovers },
     jobs: () => [imageAgeJobs(node, outdated)],
     appKeyPrefix: IMAGE_AGE_PREFIX,
     streams: transfers,

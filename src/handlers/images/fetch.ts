@@ -13,19 +13,22 @@ import { supportsZstd } from '../../volumes/transfer/compression.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from '../../volumes/transfer/link.ts';
 import { createTransferMeter, type TransferMeter } from '../../volumes/transfer/progress.ts';
 import { describeTransferProgress, transferPercent } from '../volumes/index.ts';
-import { batchLayers, createLayerLoader, type LayerLoader } from './layer-loader.ts';
+import { createLayerLoader, incomingLayersOf, type LayerLoader } from './layer-loader.ts';
 import {
   completeImages,
   findMissingLayers,
   isImagePresent,
   type OfferedImage,
   parseImageOffer,
+  removePartialImages,
   withLayerFiles,
 } from './layers.ts';
 
 export interface ImageFetcherDeps {
   engine: Pick<ImageApi, 'image' | 'images' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>;
   free(): Promise<number>;
+  /** Writes Docker's images to the disk. */
+  sync(signal: AbortSignal): Promise<void>;
   /** Opens a stream to a node. The transfer owns the stream from then on. */
   open(node: string, signal: AbortSignal): Promise<Duplex>;
   times?: Partial<LinkTimeouts> | undefined;
@@ -48,8 +51,13 @@ const COMPRESSED_SPACE_FACTOR = 4;
  * streamed to Docker as they arrive. After an interruption, the unfinished load stays open for a
  * while so that the next attempt can resume it.
  */
-export function createImageFetcher({ engine, free, open, times, pace }: ImageFetcherDeps): {
+export function createImageFetcher({ engine, free, sync, open, times, pace }: ImageFetcherDeps): {
   take: CopyImagesFromNode;
+  /**
+   * Removes the layers of the transfers that an earlier process did not finish, because a power cut
+   * may have damaged them. It does so once, at the latest before the first transfer.
+   */
+  discardLeftovers(): Promise<void>;
   /** Aborts the loads that interrupted transfers have left open. */
   close(): Promise<void>;
 } {
@@ -64,7 +72,17 @@ export function createImageFetcher({ engine, free, open, times, pace }: ImageFet
   }
   const abandon = async (key: string) => (await takePendingLoad(key))?.loading.abort();
 
+  let discarding: Promise<void> | undefined;
+  function discardLeftovers(): Promise<void> {
+    discarding ??= removePartialImages(engine).catch((thrown: unknown) => {
+      discarding = undefined;
+      throw thrown;
+    });
+    return discarding;
+  }
+
   return {
+    discardLeftovers,
     close: async () => {
       await Promise.all([...interrupted.keys()].map(abandon));
     },
@@ -76,6 +94,7 @@ export function createImageFetcher({ engine, free, open, times, pace }: ImageFet
       return withLock(requested.join(), async () => {
         signal.throwIfAborted();
         if (await areAllPresent(requested, signal)) return { bytes: 0 };
+        await unlessAborted(discardLeftovers(), signal);
         const link = createTransferLink(await open(node, signal), { other: node, signal, times });
         const meter = createTransferMeter((progress) => {
           // Docker extracts layers during the transfer, so only the average rate predicts the
@@ -87,6 +106,8 @@ export function createImageFetcher({ engine, free, open, times, pace }: ImageFet
           const images = await receive(link, requested, meter);
           link.send({ kind: 'settled' });
           await link.close();
+          // An image gets its name only when a power cut can no longer damage its layers.
+          if (images.length > 0) await sync(signal);
           await completeImages(engine, images, signal);
           return { bytes: link.received() };
         } catch (thrown) {
@@ -128,14 +149,12 @@ export function createImageFetcher({ engine, free, open, times, pace }: ImageFet
 
     const images = withLayerFiles(needed, localLayers, missing, sizes);
     const load = (archive: Readable, stop: AbortSignal) => engine.loadImages(archive, { signal: stop });
-    const batches = batchLayers(images, missing);
-    const loader = createLayerLoader(batches, load, pending);
+    const layers = incomingLayersOf(images, missing);
+    const loader = createLayerLoader(layers, load, pending);
     try {
       const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - loader.offset;
       meter.setTotal(total);
-      const isCompressed = batches.some(({ files }) =>
-        files.some(({ type }) => type !== UNCOMPRESSED_LAYER_TYPE),
-      );
+      const isCompressed = layers.some(({ file }) => file.type !== UNCOMPRESSED_LAYER_TYPE);
       await assertFreeSpace(total * (isCompressed ? COMPRESSED_SPACE_FACTOR : UNCOMPRESSED_SPACE_FACTOR));
       await streamLayers(link, loader, total, meter, pace);
     } catch (thrown) {

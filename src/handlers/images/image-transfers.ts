@@ -3,7 +3,12 @@ import type { ConsulMembers } from '../../consul/members.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { assertRetainedImageName, retainedImageId } from '../../docker/images/image-name.ts';
-import { type LayerArchive, readStoredImage, type StoredImage } from '../../docker/images/stored-images.ts';
+import {
+  type LayerArchive,
+  readStoredImage,
+  type StoredImage,
+  syncStoredImages,
+} from '../../docker/images/stored-images.ts';
 import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import type { RegainImage } from '../../engine/actions/start-release.ts';
 import { paceBulkWork } from '../../lib/cpu-pace.ts';
@@ -30,6 +35,7 @@ export function startImageTransfers(deps: {
     engine,
     pace: paceBulkWork,
     free: async () => (await readDockerDisk(engine)).available,
+    sync: (signal) => syncStoredImages(engine, signal),
     async open(name, signal) {
       const host = await addressOf(name, address);
       return openPeerStream({ host, port, name }, { tls, protocol: imageProtocol, signal });
@@ -39,6 +45,7 @@ export function startImageTransfers(deps: {
   const acceptor = acceptStreams({ name: imageProtocol, handle: send, logger });
   return {
     take: fetcher.take,
+    discardLeftovers: fetcher.discardLeftovers,
     protocols: { [imageProtocol]: acceptor.protocol },
     close: async () => {
       await Promise.all([acceptor.close(), fetcher.close()]);

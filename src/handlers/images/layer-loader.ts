@@ -8,35 +8,28 @@ import {
 import { CoveyError } from '../../lib/errors.ts';
 import { type LayerPosition, partialImageOf } from './layers.ts';
 
-/** Layers that Docker loads together, as an image that consists of them and all lower layers. */
-export interface LayerBatch {
+/** A layer, with the partial image that consists of it and all lower layers. */
+export interface IncomingLayer {
   image: LoadedImage;
-  files: LayerFile[];
+  file: LayerFile;
 }
 
-/** Layers are grouped until a batch reaches this size, because each load has an overhead. */
-const BATCH_BYTES = 64 * 1024 * 1024;
-
-const totalBytes = (files: readonly LayerFile[]) => files.reduce((sum, { bytes }) => sum + bytes, 0);
-
-export function batchLayers(images: readonly LoadedImage[], missing: readonly LayerPosition[]): LayerBatch[] {
-  const groups: { image: number; top: number; files: LayerFile[] }[] = [];
-  for (const { image, layer } of missing) {
-    const file = images[image]?.layers[layer] as LayerFile;
-    const last = groups.at(-1);
-    if (last?.image === image && totalBytes(last.files) < BATCH_BYTES) {
-      last.files.push(file);
-      last.top = layer;
-    } else groups.push({ image, top: layer, files: [file] });
-  }
-  return groups.map(({ image, top, files }) => {
+/**
+ * Each layer is loaded as an image of its own. A power cut during a load of several layers would
+ * leave damaged ones that belong to no image, which Docker reuses and cannot remove.
+ */
+export function incomingLayersOf(
+  images: readonly LoadedImage[],
+  missing: readonly LayerPosition[],
+): IncomingLayer[] {
+  return missing.map(({ image, layer }) => {
     const fullImage = images[image] as LoadedImage;
-    return { files, image: top === fullImage.layers.length - 1 ? fullImage : partialImageOf(fullImage, top) };
+    return { image: partialImageOf(fullImage, layer), file: fullImage.layers[layer] as LayerFile };
   });
 }
 
 /**
- * Receives the bytes of all batches in order, starting at `offset`. Docker loads one batch while
+ * Receives the bytes of all layers in order, starting at `offset`. Docker loads one layer while
  * the next one arrives.
  */
 export interface LayerLoader {
@@ -57,15 +50,15 @@ interface PendingLoad {
 
 /**
  * @param pending the unfinished load of an earlier transfer. It is resumed if it matches the first
- * batch, and aborted otherwise.
+ * layer, and aborted otherwise.
  */
 export function createLayerLoader(
-  batches: readonly LayerBatch[],
+  layers: readonly IncomingLayer[],
   load: (archive: Readable, signal: AbortSignal) => Promise<void>,
   pending: PendingLoad | undefined,
 ): LayerLoader {
-  const queue = [...batches];
-  const keyOf = ({ image, files }: LayerBatch) => JSON.stringify([image.layers, files]);
+  const queue = [...layers];
+  const keyOf = ({ image }: IncomingLayer) => JSON.stringify(image.layers);
   let previous: Promise<void> = Promise.resolve();
   let current: PendingLoad | undefined;
   let writing: Promise<void> = Promise.resolve();
@@ -78,17 +71,17 @@ export function createLayerLoader(
     let remaining = bytes;
     while (remaining.length > 0) {
       if (current === undefined) {
-        const batch = queue.shift();
-        if (batch === undefined)
+        const layer = queue.shift();
+        if (layer === undefined)
           throw new CoveyError('invalid', 'The sending node sent more image data than was requested.');
-        current = { key: keyOf(batch), loading: startImageLoad([batch.image], batch.files, load) };
+        current = { key: keyOf(layer), loading: startImageLoad([layer.image], [layer.file], load) };
       }
       const { loading } = current;
       const chunk = remaining.subarray(0, loading.missing());
       remaining = remaining.subarray(chunk.length);
       await loading.write(chunk);
       if (loading.missing() > 0) continue;
-      // The layers of this batch build on those of the previous one.
+      // This layer builds on the previous one.
       await previous;
       previous = loading.finish();
       previous.catch(() => undefined); // The error is thrown when `previous` is awaited.
@@ -97,7 +90,7 @@ export function createLayerLoader(
   }
 
   return {
-    offset: current === undefined ? 0 : totalBytes(batches[0]?.files ?? []) - current.loading.missing(),
+    offset: current === undefined ? 0 : (layers[0]?.file.bytes ?? 0) - current.loading.missing(),
 
     write: (bytes) => {
       writing = write(bytes);

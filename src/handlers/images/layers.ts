@@ -148,6 +148,12 @@ export async function completeImages(
  */
 const PARTIAL_IMAGE_REPOSITORY = 'covey-incoming/layers';
 
+export async function removePartialImages(
+  engine: Pick<ImageApi, 'imageNames' | 'untagImage'>,
+): Promise<void> {
+  for (const name of await engine.imageNames(PARTIAL_IMAGE_REPOSITORY)) await engine.untagImage(name);
+}
+
 const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10);
 
 /** Returns a partial image with the layers up to `top`. Its tag contains the current date. */

@@ -43,6 +43,7 @@ async function fetchImage(
       ...docker,
     },
     free: async () => free,
+    sync: async () => undefined,
     open: async () => receiverSocket,
     times,
   });
