@@ -163,7 +163,8 @@ export function partialImageOf({ config, layers }: LoadedImage, top: number): Lo
   const lower = { architecture, os, variant, config: {}, rootfs: { type: 'layers', diff_ids: below } };
   return {
     name: `${PARTIAL_IMAGE_REPOSITORY}:${dayOf(Date.now())}-${chainIds(below).at(-1)?.replace('sha256:', '')}`,
-    config: Buffer.from(JSON.stringify(lower)),
+    // containerd retains unpacked layers only for the configuration with which they were loaded.
+    config: top === layers.length - 1 ? config : Buffer.from(JSON.stringify(lower)),
     layers: layers.slice(0, top + 1),
   };
 }
