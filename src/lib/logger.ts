@@ -12,10 +12,16 @@ export const logLevels = ['silent', 'fatal', 'error', 'warn', 'info', 'debug', '
 export type Logger = PinoLogger;
 
 const secretKeys = ['token', 'password', 'secret', 'authorization', 'X-Consul-Token'];
-// Each pino wildcard matches exactly one level of nesting.
-const secretPaths = ['', '*.', '*.*.', '*.*.*.'].flatMap((prefix) =>
-  secretKeys.map((key) => (/^\w+$/.test(key) ? `${prefix}${key}` : `${prefix.replace(/\.$/, '')}["${key}"]`)),
-);
+
+/**
+ * Redacts a serialized line, so that no field, message or child binding can bypass it. pino's own
+ * redaction throws if a field is a Buffer or a URL.
+ */
+function redactLine(line: string): string {
+  if (!secretKeys.some((key) => line.includes(`"${key}":`))) return redactText(line);
+  const entry = JSON.parse(line, (key, value) => (secretKeys.includes(key) ? REDACTED : value));
+  return redactText(`${JSON.stringify(entry)}\n`);
+}
 
 /** Returns a logger that writes one JSON object per line, with secrets redacted. */
 export function createLogger(
@@ -29,9 +35,7 @@ export function createLogger(
       timestamp: stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
       serializers: { err: stdSerializers.err, error: stdSerializers.err },
-      redact: { paths: secretPaths, censor: REDACTED },
-      // Redact the serialized line, so that no field, message or child binding can bypass it.
-      hooks: { streamWrite: redactText },
+      hooks: { streamWrite: redactLine },
     },
     destination,
   );

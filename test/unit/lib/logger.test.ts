@@ -49,6 +49,12 @@ describe('createLogger', () => {
     ]);
   });
 
+  test('logs an error that has a Buffer or a URL', () => {
+    const err = Object.assign(new Error('failed'), { data: Buffer.from('x') });
+    const lines = logged((logger) => logger.error({ err, url: new URL('http://localhost/') }, 'x'));
+    expect(lines).toMatchObject([{ err: { message: 'failed' }, url: 'http://localhost/' }]);
+  });
+
   test('redacts secrets in messages, fields, child bindings and errors', () => {
     const text = JSON.stringify(
       logged((logger) => {
