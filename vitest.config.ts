@@ -11,29 +11,6 @@ const CHOSEN = ['up/up', 'up/wordpress', 'up/failover', 'up/pause', 'up/edits', 
 );
 
 /**
- * The end-to-end tests that `npm run test:full` adds, within its two hours. The others run only in
- * `npm run test:exhaustive`.
- */
-const FULL = [
-  'e2e/operators',
-  'e2e/snapshots',
-  'e2e/tenants',
-  'full/catalog',
-  'full/cluster',
-  'full/commands/import',
-  'full/consul-outage',
-  'full/fire',
-  'full/matrix',
-  'full/membership',
-  'full/uncommitted',
-  'full/up/history',
-  'full/up/late-lease',
-  'full/up/undo',
-  'full/upgrade-0.3.0',
-  'full/upgrade-0.4.0',
-].map((name) => `test/${name}.test.ts`);
-
-/**
  * The slowest integration tests, for code that other tests also cover. `npm test` skips them with
  * `--mode=short`, unless it is given file names.
  */
@@ -303,8 +280,7 @@ export default defineConfig(({ mode }) => ({
       {
         test: {
           name: 'full',
-          include: mode === 'full' ? FULL : ['test/{full,e2e}/**/*.test.ts'],
-          env: { TEST_MODE: mode },
+          include: ['test/{full,e2e}/**/*.test.ts'],
           exclude: process.env.COVEY_FAULTS_OF ? CHOSEN : [...CHOSEN, ...SOAKS],
           globalSetup: 'test/e2e/setup.ts',
           testTimeout: 600_000,

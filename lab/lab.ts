@@ -167,7 +167,7 @@ export async function publish(
 }
 
 /** Loads the on-demand base images that a directory's Dockerfiles use into the machines. */
-export async function loadBaseImages(
+async function loadBaseImages(
   directory: string,
   options: LabOptions = { log: () => undefined },
 ): Promise<void> {

@@ -5,6 +5,8 @@
 // leader once per round. `--strikes WORDS,WORDS` selects faults by name.
 // `--of nodes` breaks and loses nodes, Consul agents and the DNS provider in a lab of five nodes.
 // `--of matrix` injects every fault at every step of a move and a partial deploy, without randomness.
+// `--of power` cuts the power of masters and replicas, once per round.
+// `--of conversion` injects every fault into the conversion of a PostgreSQL database.
 // `--of degraded` compares real apps with plain Compose on paused, starved and stalled servers.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,6 +17,8 @@ const TESTS = new Map([
   ['apps', ['test/full/faults.test.ts']],
   ['nodes', ['test/full/node-loss/random-faults.test.ts']],
   ['matrix', ['test/full/matrix.test.ts', 'test/full/partial-matrix.test.ts']],
+  ['power', ['test/full/power-cuts/power-cuts.test.ts']],
+  ['conversion', ['test/full/real-apps/postgres-upgrade.test.ts']],
   ['degraded', ['test/full/degraded/degraded.test.ts']],
   ['databases', [postgres, mariadb]],
   ['postgres', [postgres]],

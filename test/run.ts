@@ -1,7 +1,6 @@
 // `npm test` runs the lint, type, import and unused-code checks and the unit, integration and
 // end-to-end tests, and then checks the machine for leftovers. The last line is the total.
-// `npm run test:full` adds the long tests that fit in two hours, and `npm run test:exhaustive` all of
-// them. With either, `-- --shard 3/8` runs one part.
+// `npm run test:full` adds all other tests except the soaks, and `-- --shard 3/6` runs one part of it.
 // `npm run test:changed -- [COMMIT]` runs the checks and the tests related to the files that differ
 // from the last commit, or from COMMIT.
 // The integration tests need root on Debian. On any other host, they run on a temporary machine.
@@ -167,10 +166,10 @@ async function checkLeftovers(before: ReadonlySet<string>): Promise<[number, num
 }
 
 /** Returns the test files of a shard, by suite. */
-async function testsOfShard(shard: Shard, modeFlags: readonly string[]): Promise<Map<string, string[]>> {
+async function testsOfShard(shard: Shard): Promise<Map<string, string[]>> {
   const listed = z
     .array(z.object({ file: z.string(), projectName: z.string() }))
-    .parse(JSON.parse(await output(['vitest', 'list', '--filesOnly', ...modeFlags, '--json'])));
+    .parse(JSON.parse(await output(['vitest', 'list', '--filesOnly', '--json'])));
   const suites = new Map(
     listed.map(({ file, projectName }) => [
       relative(process.cwd(), file),
@@ -188,13 +187,12 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     full: { type: 'boolean' },
-    exhaustive: { type: 'boolean' },
     changed: { type: 'boolean' },
     shard: { type: 'string' },
   },
 });
 if (values.shard !== undefined && (!values.full || values.changed || positionals.length > 0))
-  throw new Error('--shard takes no suite or file name, and works only with test:full and test:exhaustive.');
+  throw new Error('--shard takes no suite or file name, and works only with test:full.');
 // The other tests and the lab need Linux, so on macOS the complete run takes place on the machine.
 if (process.platform !== 'linux')
   process.exit(
@@ -203,11 +201,10 @@ if (process.platform !== 'linux')
 const shard = parseShard(values.shard ?? '1/1');
 const changedTests = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
 const [only, ...fileFilters] = changedTests ? [] : positionals;
-/** The mode selects the lists in vitest.config.ts. Without one, every file may run. */
-const hasMode = !values.exhaustive && !changedTests && fileFilters.length === 0;
-const modeFlags = hasMode ? [`--mode=${values.full ? 'full' : 'short'}`] : [];
+/** This mode skips the long files that vitest.config.ts lists. Without it, every file may run. */
+const modeFlags = values.full || changedTests || fileFilters.length > 0 ? [] : ['--mode=short'];
 /** The files to run, by suite. Undefined if the mode and the file names decide. */
-const selected = values.shard === undefined ? changedTests : await testsOfShard(shard, modeFlags);
+const selected = values.shard === undefined ? changedTests : await testsOfShard(shard);
 // The proxy tests and the other integration tests spend half their time waiting, so they run in
 // parallel.
 const groups = [['unit'], ['integration', 'proxies'], ['e2e'], ...(values.full ? [['full']] : [])];

@@ -65,7 +65,7 @@ export interface FleetOperation {
 }
 
 const moveArgs = (app: Named, { old, next }: Roles): string[] => [
-  ...['deploy', app.http, 'master', '--master', next, '--slave', old],
+  ...['app', 'deploy', app.http, 'master', '--master', next, '--replica', old],
 ];
 
 /** The possible operations, as CLI arguments. `goes` is the destination if the app moves. */
@@ -74,11 +74,11 @@ const OPERATIONS = {
   'goes to the third node': { goes: 'third', argv: moveArgs },
   'goes with its commit': {
     goes: 'slave',
-    argv: ({ name }, { old, next }) => ['move', name, '--to', next, '--slave', old, '--same-commit'],
+    argv: ({ name }, { old, next }) => ['move', name, '--to', next, '--replica', old, '--same-commit'],
   },
-  'is deployed again': { argv: ({ http }) => ['deploy', http, 'master'] },
-  'goes back to a snapshot': { argv: ({ name }) => ['restore', name, '--yes'] },
-  'has a snapshot made': { argv: ({ name }) => ['snapshot', name] },
+  'is deployed again': { argv: ({ http }) => ['app', 'deploy', http, 'master'] },
+  'goes back to a snapshot': { argv: ({ name }) => ['snapshot', 'restore', name, '--yes'] },
+  'has a snapshot made': { argv: ({ name }) => ['snapshot', 'create', name] },
 } satisfies Record<string, { goes?: 'slave' | 'third'; argv(app: Named, roles: Roles): string[] }>;
 export type OperationName = keyof typeof OPERATIONS;
 export const operations = Object.keys(OPERATIONS) as OperationName[];
@@ -158,7 +158,7 @@ const SAVED_BY_UNDO = 'before the undo';
  */
 export async function doneSince(time: number): Promise<PastOperations> {
   const { operations } = historySchema.parse(
-    JSON.parse(await must('node3', 'covey', 'history', '--limit', '1000', '--json')),
+    JSON.parse(await must('node3', 'covey', 'app', 'history', '--limit', '1000', '--json')),
   );
   return operations
     .filter(({ begun }) => begun >= time)

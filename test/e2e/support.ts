@@ -112,7 +112,7 @@ export async function covey(node: string, ...args: string[]): Promise<RunResult>
 
 /** Runs `covey app deploy` for the branch `master`. Throws if the deploy fails. */
 export async function deploy(node: string, url: string, ...options: string[]): Promise<RunResult> {
-  const result = await covey(node, 'deploy', url, 'master', ...options);
+  const result = await covey(node, 'app', 'deploy', url, 'master', ...options);
   if (result.exitCode !== 0)
     throw new Error(`deploy of ${url}: ${result.exitCode}\n${result.stdout}${result.stderr}`);
   return result;
@@ -120,7 +120,7 @@ export async function deploy(node: string, url: string, ...options: string[]): P
 
 /** Destroys an app if it exists. */
 export async function destroy(url: string, branch = 'master'): Promise<void> {
-  const { exitCode, stderr } = await covey('node1', 'destroy', url, branch, '--yes', '--wait');
+  const { exitCode, stderr } = await covey('node1', 'app', 'destroy', url, branch, '--yes', '--wait');
   if (exitCode !== 0 && !stderr.includes('There is no app')) throw new Error(`destroy of ${url}: ${stderr}`);
 }
 

@@ -99,7 +99,7 @@ beforeAll(async () => {
       if (!member.isNew) return [];
       const third = NODES[index % 3] as NodeName;
       const [old, next] = NODES.filter((node) => node !== third) as [NodeName, NodeName];
-      const argv = ['deploy', member.app.http, 'master', '--master', old, '--slave', next];
+      const argv = ['app', 'deploy', member.app.http, 'master', '--master', old, '--replica', next];
       return [{ member, what: 'is new', argv, roles: { old, next, third } }];
     }),
   );
@@ -148,7 +148,7 @@ async function waitUntilHealthy(): Promise<void> {
     ({ master, slave, free }, index): FleetOperation[] => {
       if (slave !== null) return [];
       const member = members[index] as FleetApp;
-      const argv = ['deploy', member.app.http, 'master', '--master', master, '--slave', free];
+      const argv = ['app', 'deploy', member.app.http, 'master', '--master', master, '--replica', free];
       return [{ member, what: 'gets a slave', argv, roles: { old: master, next: master, third: free } }];
     },
   );
@@ -252,7 +252,7 @@ async function runStrike(totals: Tally): Promise<void> {
   }
   const done = await doneSince(startedAt);
   // Every operation has succeeded by now, in its first attempt or in a retry.
-  const restored = new Set(works.filter(({ argv }) => argv[0] === 'restore').map(({ member }) => member));
+  const restored = new Set(works.filter(({ argv }) => argv[1] === 'restore').map(({ member }) => member));
   const rowChecks = await Promise.all(members.map((member) => member.checkRows(done, restored.has(member))));
   const byNode = await Promise.all(NODES.map(writePeriodsByFile));
   await clearWriteLogs();

@@ -54,7 +54,7 @@ it('publishes all nodes in DNS, and assigns the floating IP to one', async () =>
   const { exitCode, stderr } = await manageZone();
   expect(exitCode, stderr).toBe(0);
   expect(await nodesInDns()).toEqual(NODES);
-  await must('node1', 'covey', 'floating-ip', 'set', floatingIp);
+  await must('node1', 'covey', 'cluster', 'floating-ip', 'set', floatingIp);
   const holding = await holders();
   expect(holding).toHaveLength(1);
   [master] = holding as [NodeName];
@@ -63,7 +63,18 @@ it('publishes all nodes in DNS, and assigns the floating IP to one', async () =>
 
 it('gives a new app automatic failover', async () => {
   const writeLog = ['--host-path', WRITE_LOG_DIR, '--share', WRITE_LOG_DIR];
-  await laptop.covey(APP, 'up', '--domain', HOST, '--master', master, '--slave', slave, ...writeLog, '--yes');
+  await laptop.covey(
+    APP,
+    'up',
+    '--domain',
+    HOST,
+    '--master',
+    master,
+    '--replica',
+    slave,
+    ...writeLog,
+    '--yes',
+  );
   await expect
     .poll(async () => JSON.parse((await covey(third, 'status', '--json')).stdout).risks, WAIT)
     .toContainEqual(expect.objectContaining({ app: APP, failover: 'automatic' }));

@@ -95,9 +95,9 @@ it.each([
       .replace(/^volumes:\n/m, ''),
     [],
   ],
-  ['the slave', notesCompose(), ['--no-slave']],
+  ['the slave', notesCompose(), ['--no-replica']],
 ])('asks before a redeploy removes %s, and records no failure', async (_, compose, flags) => {
-  const state = async () => [await record(APP), await laptop.covey(APP, 'history', APP, '--json')];
+  const state = async () => [await record(APP), await laptop.covey(APP, 'app', 'history', APP, '--json')];
   const before = await state();
   await laptop.write(APP, { 'compose.yaml': compose });
   const { exitCode, all } = await laptop.attempt(APP, ['up', ...flags]);
@@ -128,10 +128,10 @@ it('restores the data and the variables from a backup, after the app and its sna
   const store = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
   const { exitCode, stderr } = await runOn(slave, store, { input: 'RESTIC_PASSWORD=correct horse battery' });
   expect(exitCode, stderr).toBe(0);
-  await must(slave, 'covey', 'backup', APP);
+  await must(slave, 'covey', 'backup', 'create', APP);
   await removeApp(APP);
   await must(slave, 'consul', 'kv', 'delete', '-recurse', `covey/secrets/${APP}/`);
-  await must(slave, 'covey', 'restore', APP, '--from-backup', '--yes');
+  await must(slave, 'covey', 'backup', 'restore', APP, '--yes');
   expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
   expect(await inContainer(`cat ${markers}`)).toBe('kept\nkept\nkept\n');
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(FIRST_PASSWORD);

@@ -48,7 +48,7 @@ export const IDLE: Activity = { name: 'while idle', run: async () => undefined }
 
 export const BACKUP: Activity = {
   name: 'during a backup',
-  run: ({ deployment }) => deployment.covey('backup', deployment.name),
+  run: ({ deployment }) => deployment.covey('backup', 'create', deployment.name),
   prepare: startAtStep('send'),
 };
 

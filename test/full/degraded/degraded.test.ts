@@ -103,7 +103,7 @@ beforeAll(async () => {
   const backedUp = CELLS.some(({ activity }) => activity === BACKUP) ? APPS : [];
   await Promise.all([
     ...APPS.flatMap((app) => APP_NODES.map((node) => startWithCompose(app, node))),
-    ...backedUp.map(({ deployment }) => deployment.covey('backup', deployment.name)),
+    ...backedUp.map(({ deployment }) => deployment.covey('backup', 'create', deployment.name)),
   ]);
   containerStarts = cleanup.use(await recordContainerStarts(NODES));
   await mkdir(RESULTS_DIR);
@@ -124,7 +124,7 @@ async function settleApps(): Promise<Placement> {
     for (const { deployment } of APPS) {
       const current = await record(deployment.name);
       if (current?.master !== master || current.slave !== slave)
-        await deployment.covey('move', deployment.name, '--to', master, '--slave', slave, '--wait');
+        await deployment.covey('move', deployment.name, '--to', master, '--replica', slave, '--wait');
     }
     const { risks }: { risks: { app: string; failover: string }[] } = JSON.parse(
       (await covey(GATEWAY, 'status', '--json')).stdout,

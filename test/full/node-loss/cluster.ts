@@ -68,7 +68,18 @@ export async function startCluster(apps: readonly LabApp[]) {
   const dns = await startDnsServer({ zone: ZONE, reuse: true });
   await dns.update(`update add ${FOREIGN.name}. 60 A ${FOREIGN.address}`);
   const provider = ['--provider', 'rfc2136', '--server', dns.server];
-  const set = ['covey', 'dns', 'set', ZONE, ...provider, '--name', `*.${ZONE}`, '--ttl', `${TTL_SECONDS}`];
+  const set = [
+    'covey',
+    'cluster',
+    'dns',
+    'set',
+    ZONE,
+    ...provider,
+    '--name',
+    `*.${ZONE}`,
+    '--ttl',
+    `${TTL_SECONDS}`,
+  ];
   const configured = await runOn('node1', set, { input: dns.credentialsText });
   expect(configured.exitCode, configured.stderr).toBe(0);
   await ensureApps(apps);
@@ -218,7 +229,7 @@ export async function startCluster(apps: readonly LabApp[]) {
     /** Returns the node that updates the DNS records. */
     async dnsWriter(): Promise<string> {
       const read = async () =>
-        JSON.parse(await must(anyNode(), 'covey', 'dns', 'show', '--json')).zones[0].writer;
+        JSON.parse(await must(anyNode(), 'covey', 'cluster', 'dns', 'show', '--json')).zones[0].writer;
       return await eventually(read, (writer) => liveNodes().includes(writer));
     },
     async consulLeader(): Promise<string> {

@@ -163,7 +163,7 @@ export async function runWithCovey(
   const checked = reportSchema.parse(JSON.parse(await covey('check')));
   return withOutside(node, [project], async () => {
     try {
-      const output = await covey('up', '--master', node, '--no-slave');
+      const output = await covey('up', '--master', node, '--no-replica');
       const messages = output.split('\n').map((line) => JSON.parse(line));
       const planned = reportSchema.parse(messages.findLast((message) => message.plan)?.plan);
       planned.warningDetails.push(
