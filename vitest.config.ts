@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { SOAKS } from './test/fault-suites.ts';
 import { findIsolatedUnitTests } from './test/isolated-units.ts';
 import { SlowestFirst } from './test/slowest-first.ts';
 
@@ -44,6 +45,7 @@ const LONG = [
   'cli/push',
   'cli/records',
   'cli/recover',
+  'cli/report',
   'cli/restore-all',
   'cli/secret',
   'cli/short-names',
@@ -55,6 +57,7 @@ const LONG = [
   'consul/agent',
   'consul/closing',
   'consul/cluster',
+  'consul/departure',
   'consul/forgotten-server',
   'consul/install',
   'consul/rejoin',
@@ -160,8 +163,10 @@ const LONG = [
   'proxy/hold-checks',
   'proxy/hold-drain',
   'proxy/hold-exact',
+  'proxy/hold-load',
   'proxy/hold-offloaded',
   'proxy/hold-ports',
+  'proxy/hold-ports-lines',
   'proxy/hold-rename',
   'proxy/hold-repeat',
   'proxy/hold-slow',
@@ -186,6 +191,7 @@ const LONG = [
   'proxy/v1-corpus/corpus',
   'proxy/wildcard-certificates',
   'proxy/wildcards',
+  'rpc/released-protos',
   'tenant/submodules',
   'ui/app-table',
   'ui/charts',
@@ -208,13 +214,6 @@ const LONG = [
 
 /** Simulates 1,000 nodes, which is twenty times the supported size. */
 const LONG_UNITS = ['test/unit/gossip/simulation.test.ts'];
-
-/** The tests with random faults and degraded servers, which only `npm run test:faults` runs. */
-const SOAKS = [
-  'test/full/faults.test.ts',
-  'test/full/node-loss/random-faults.test.ts',
-  'test/full/degraded/degraded.test.ts',
-];
 
 const ISOLATED_UNITS = findIsolatedUnitTests();
 

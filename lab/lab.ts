@@ -18,8 +18,7 @@ import {
   shortenHealthWatch,
   startMachine,
 } from './machines.ts';
-import { withPeerImage } from './past-peer.ts';
-import { buildPeer, buildPeerPackage, loadPeerImage } from './peer-image.ts';
+import { buildPeer, buildPeerPackage } from './peer-image.ts';
 import { cutPower, killMachines } from './power-cut.ts';
 import { type Log, pipe, type RunOptions, type RunResult, step } from './run.ts';
 import { images, label, names, root, SERVER_RELEASES, systemdImage } from './settings.ts';
@@ -200,21 +199,6 @@ export async function copyImageToMachines(tag: string, signal?: AbortSignal): Pr
     await pipe(['docker', 'save', tag], load, signal);
     await syncSystemDisk(machine);
   }
-}
-
-/** Installs the peer that a commit's Dockerfile builds on one machine. `reload` replaces it. */
-export function installCommit(node: string, commit: string, options: LabOptions): Promise<void> {
-  return withLabLock(options, async () => {
-    const { log, signal } = options;
-    const container = await mustExist(node);
-    await ensureImages(log, signal);
-    await step(log, `${node}: peer of commit ${commit} installed`, () =>
-      withPeerImage(commit, signal, (image) => loadPeerImage(container, image, commit, signal)),
-    );
-    await composeUp(node, signal);
-    const { peer } = probes([]);
-    if (peer) await waitFor(node, 'peer', peer, signal);
-  });
 }
 
 /** Returns the names of the lab's machines, including stopped ones. */

@@ -18,10 +18,12 @@ jobs:
       fail-fast: false
       matrix:
         arch: [amd64, arm64]
-        of: [apps, nodes, matrix]
+        of: [apps, nodes, power, matrix, acceptance, degraded, broken, losses, servers, conversion, events, databases]
         include:
           - { of: apps, options: --rounds 1000 --apps 16 }
           - { of: nodes, options: --rounds 348 --apps 12 } # Each of the 29 strikes once
+          - { of: power, options: --rounds 100 }
+          - { of: databases, options: --rounds 20 }
     uses: ./.github/workflows/lab.yml
     with:
       arch: ${{ matrix.arch }}

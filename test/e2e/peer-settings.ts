@@ -6,7 +6,7 @@ const ORIGINAL = `${SETTINGS}.before`;
 
 export async function waitForPeer(node: string): Promise<void> {
   await eventually(
-    () => covey(node, 'health'),
+    () => covey(node, 'debug', 'health'),
     ({ exitCode }) => exitCode === 0,
     120_000,
   );

@@ -8,11 +8,11 @@ import { createLaptop, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 
 /** The sample apps, with their average requests per second and their placement. */
 const APPS = [
-  { name: 'shop', rate: 6, placement: ['--master', 'node2', '--slave', 'node1'] },
-  { name: 'wiki', rate: 1.5, placement: ['--master', 'node1', '--slave', 'node3'] },
-  { name: 'blog', rate: 2, placement: ['--master', 'node3', '--slave', 'node2'] },
-  { name: 'files', rate: 1, placement: ['--master', 'node2', '--slave', 'node3'] },
-  { name: 'crm', rate: 0.5, placement: ['--master', 'node2', '--no-slave'] },
+  { name: 'shop', rate: 6, placement: ['--master', 'node2', '--replica', 'node1'] },
+  { name: 'wiki', rate: 1.5, placement: ['--master', 'node1', '--replica', 'node3'] },
+  { name: 'blog', rate: 2, placement: ['--master', 'node3', '--replica', 'node2'] },
+  { name: 'files', rate: 1, placement: ['--master', 'node2', '--replica', 'node3'] },
+  { name: 'crm', rate: 0.5, placement: ['--master', 'node2', '--no-replica'] },
 ];
 const PATHS = ['/', '/products/42', '/cart', '/search?q=lamp', '/checkout', '/products/7', '/favicon.ico'];
 

@@ -40,10 +40,15 @@ prepare_cgroups() {
     mount -o remount,rw /sys/fs/cgroup
     # A cgroup that contains processes cannot delegate its controllers.
     mkdir -p /sys/fs/cgroup/machine
-    for pid in $(cat /sys/fs/cgroup/cgroup.procs); do
-      echo "$pid" > /sys/fs/cgroup/machine/cgroup.procs 2> /dev/null || true
+    # `docker exec` may add a process at any moment, so this can take several attempts.
+    for attempt in $(seq 50); do
+      for pid in $(cat /sys/fs/cgroup/cgroup.procs); do
+        echo "$pid" > /sys/fs/cgroup/machine/cgroup.procs 2> /dev/null || true
+      done
+      ! sed 's/ / +/g; s/^/+/' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control || break
+      [ "$attempt" -lt 50 ] || exit 1
+      sleep 0.1
     done
-    sed 's/ / +/g; s/^/+/' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
     echo /nested
   else
     # Nest under this container's cgroup, so that the nested ones are removed with it.

@@ -24,13 +24,12 @@ export type Client = ReturnType<typeof startClient>;
 /**
  * Starts a client that writes one row per interval over HTTPS. It caches the site's addresses for
  * their TTL and uses them in turn. It never repeats a request.
- * @param options.triesNextAddress connects to the next address if one refuses, as browsers and curl do
  * @param options.requestFor returns the request that adds a row, to which the app responds with 201
  */
 export function startClient(
   { host, ca, dnsServer }: { host: string; ca: string; dnsServer: string },
   intervalMs: number,
-  { triesNextAddress = false, timeoutMs = REQUEST_TIMEOUT_MS, prefix = 'row', requestFor = noteRequest } = {},
+  { timeoutMs = REQUEST_TIMEOUT_MS, prefix = 'row', requestFor = noteRequest } = {},
 ) {
   const resolver = new Resolver({ timeout: 1_000, tries: 1 });
   resolver.setServers([dnsServer]);
@@ -63,11 +62,10 @@ export function startClient(
     const addresses = await resolve();
     const request = { host, ca, ...requestFor(row), within: timeoutMs };
     let outcome: Write['outcome'] = 'no address';
-    for (const offset of addresses.keys()) {
-      const via = addresses[(number + offset) % addresses.length] ?? '';
+    const via = addresses[number % addresses.length];
+    if (via !== undefined) {
       const result = await requestSite({ via, ...request }).catch((error: Error) => error);
       outcome = result instanceof Error ? `${via}: ${result.message}` : result.status;
-      if (!triesNextAddress || !hasCode(result, 'ECONNREFUSED')) break;
     }
     writes.push({ row, number, sentAt, endedAt: Date.now(), outcome, isAcknowledged: outcome === 201 });
   }
