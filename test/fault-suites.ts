@@ -22,7 +22,10 @@ const SUITES: Record<string, FaultSuite> = {
     shared: ['full/broken-machine/broken-master'],
   },
   losses: { soaks: ['full/node-loss/two-losses'] },
-  servers: { soaks: ['full/systemd/faults'] },
+  servers: { soaks: ['full/systemd/faults', 'full/systemd/upgrade-faults'] },
+  incidents: {
+    soaks: ['dead-node', 'email-sender', 'moves', 'ports'].map((name) => `full/incidents/${name}`),
+  },
   conversion: { soaks: ['full/real-apps/postgres-faults'] },
   events: { soaks: ['full/events'] },
   postgres: { soaks: [`${DATABASES}/postgres-leader`] },
