@@ -18,7 +18,22 @@ jobs:
       fail-fast: false
       matrix:
         arch: [amd64, arm64]
-        of: [apps, nodes, power, matrix, acceptance, degraded, broken, losses, servers, incidents, conversion, events, databases]
+        of:
+          [
+            apps,
+            nodes,
+            power,
+            matrix,
+            acceptance,
+            degraded,
+            broken,
+            losses,
+            servers,
+            incidents,
+            conversion,
+            events,
+            databases,
+          ]
         include:
           - { of: apps, options: --rounds 1000 --apps 16 }
           - { of: nodes, options: --rounds 348 --apps 12 } # Each of the 29 strikes once
