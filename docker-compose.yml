@@ -21,6 +21,7 @@ services:
     # /tmp/token authenticates `docker exec covey-consul consul …`. It is empty if Consul requires
     # no token. install.sh reads /tmp/settings to check which settings Consul has loaded.
     # server_metadata.json is removed because it stops Consul from starting after 7 days offline.
+    # Consul syncs neither its ID nor its keyrings, and does not start if a power cut has emptied them.
     # In the directory `cluster`, the peer lists the other servers and disables bootstrapping.
     entrypoint: [sh, -c]
     command:
@@ -29,6 +30,10 @@ services:
         cat /etc/covey/consul/token > /tmp/token 2> /dev/null
         cksum < /etc/covey/consul/node.json > /tmp/settings
         rm -f /consul/data/server_metadata.json
+        find /consul/data -name '*.keyring' -size 0 -delete
+        if [ ! -s /consul/data/node-id ]; then
+          tr -d '\n' < /proc/sys/kernel/random/uuid > /consul/data/node-id && sync /consul/data/node-id /consul/data
+        fi
         echo '{ "server": true }' > /tmp/default.json
         exec consul agent -config-file=/tmp/default.json -ui -client=127.0.0.1 -data-dir=/consul/data \
           -config-dir=/etc/covey/consul -config-dir=/etc/covey/consul/cluster
@@ -69,11 +74,18 @@ services:
     entrypoint: [sh, -c]
     # Remove the sockets before Caddy shuts down, so that new requests wait in HAProxy. Otherwise
     # the sockets would accept connections that never get a response.
+    # A power cut can empty or truncate the saved configuration. If it is empty, or Caddy fails to
+    # start (status 1), Caddy starts without it, and the peer loads the configuration again.
     command:
       - |
         trap 'rm -f /run/covey/caddy-http*.sock; kill $$!; wait $$!; exit $$?' TERM
+        saved=/config/caddy/autosave.json
+        [ -s $$saved ] || rm -f $$saved
         caddy run --resume --config /etc/covey/Caddyfile --adapter caddyfile &
         wait $$!
+        status=$$?
+        [ $$status != 1 ] || rm -f $$saved
+        exit $$status
     # Time for in-flight responses to finish. It is short because event streams never finish.
     stop_grace_period: 1s
     environment: { XDG_CONFIG_HOME: /config, XDG_DATA_HOME: /data }

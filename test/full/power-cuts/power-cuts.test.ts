@@ -52,10 +52,27 @@ it('a power cut discards unsynced files of the store, the peer and Consul, and k
   expect(contents).toBe('kept\n'.repeat(directories.length));
 });
 
+it.each([
+  ['empty', 0],
+  ['truncated', 100],
+])("a node returns with Consul's keyrings empty and Caddy's configuration %s", async (_, bytes) => {
+  const volume = (name: string) => `/var/lib/docker/volumes/covey_${name}/_data`;
+  await must('node3', 'docker', 'kill', 'covey-consul', 'covey-caddy');
+  await must('node3', 'truncate', '--size', '0', `${volume('consul')}/serf/local.keyring`);
+  await must('node3', 'truncate', '--size', `${bytes}`, `${volume('caddy-config')}/caddy/autosave.json`);
+  await must('node3', 'docker', 'start', 'covey-consul', 'covey-caddy');
+  await waitUntilIdle([]);
+  await expect
+    .poll(() => runOn('node3', ['covey', 'debug', 'health']), { timeout: 60_000 })
+    .toMatchObject({ exitCode: 0 });
+});
+
 describe('nothing that was replicated is lost, and no operator is needed', () => {
   let app: PowerCutApp;
   beforeAll(async () => {
     app = await deployApp();
+    await app.waitForWrite();
+    await app.laptop.covey(APP, 'snapshot', 'create', APP, '--wait');
     await waitUntilProtected();
   });
   afterAll(() => app.remove());
