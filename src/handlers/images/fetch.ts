@@ -25,7 +25,10 @@ import {
 } from './layers.ts';
 
 export interface ImageFetcherDeps {
-  engine: Pick<ImageApi, 'image' | 'images' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>;
+  engine: Pick<
+    ImageApi,
+    'image' | 'images' | 'imageNames' | 'listImages' | 'loadImages' | 'storage' | 'untagImage'
+  >;
   free(): Promise<number>;
   /** Writes Docker's images to the disk. */
   sync(signal: AbortSignal): Promise<void>;
@@ -149,7 +152,8 @@ export function createImageFetcher({ engine, free, sync, open, times, pace }: Im
 
     const images = withLayerFiles(needed, localLayers, missing, sizes);
     const load = (archive: Readable, stop: AbortSignal) => engine.loadImages(archive, { signal: stop });
-    const layers = incomingLayersOf(images, missing);
+    const { isContainerd } = await engine.storage({ signal });
+    const layers = incomingLayersOf(images, missing, isContainerd);
     const loader = createLayerLoader(layers, load, pending);
     try {
       const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - loader.offset;

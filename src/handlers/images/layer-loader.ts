@@ -21,10 +21,14 @@ export interface IncomingLayer {
 export function incomingLayersOf(
   images: readonly LoadedImage[],
   missing: readonly LayerPosition[],
+  isContainerd: boolean,
 ): IncomingLayer[] {
   return missing.map(({ image, layer }) => {
     const fullImage = images[image] as LoadedImage;
-    return { image: partialImageOf(fullImage, layer), file: fullImage.layers[layer] as LayerFile };
+    return {
+      image: partialImageOf(fullImage, layer, isContainerd),
+      file: fullImage.layers[layer] as LayerFile,
+    };
   });
 }
 

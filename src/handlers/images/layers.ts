@@ -148,23 +148,39 @@ export async function completeImages(
  */
 const PARTIAL_IMAGE_REPOSITORY = 'covey-incoming/layers';
 
+/** Identifies a partial image whose tag a power cut has lost. */
+const PARTIAL_IMAGE_LABEL = 'covey.incoming';
+
 export async function removePartialImages(
-  engine: Pick<ImageApi, 'imageNames' | 'untagImage'>,
+  engine: Pick<ImageApi, 'imageNames' | 'listImages' | 'untagImage'>,
 ): Promise<void> {
   for (const name of await engine.imageNames(PARTIAL_IMAGE_REPOSITORY)) await engine.untagImage(name);
+  for (const { id, tags, labels } of await engine.listImages())
+    if (tags.length === 0 && PARTIAL_IMAGE_LABEL in labels) await engine.untagImage(id);
 }
 
 const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10);
 
 /** Returns a partial image with the layers up to `top`. Its tag contains the current date. */
-export function partialImageOf({ config, layers }: LoadedImage, top: number): LoadedImage {
+export function partialImageOf(
+  { config, layers }: LoadedImage,
+  top: number,
+  isContainerd: boolean,
+): LoadedImage {
   const { architecture, os, variant, rootfs } = JSON.parse(config.toString('utf8'));
   const below: string[] = rootfs.diff_ids.slice(0, top + 1);
-  const lower = { architecture, os, variant, config: {}, rootfs: { type: 'layers', diff_ids: below } };
+  const lower = {
+    architecture,
+    os,
+    variant,
+    config: { Labels: { [PARTIAL_IMAGE_LABEL]: '' } },
+    rootfs: { type: 'layers', diff_ids: below },
+  };
   return {
     name: `${PARTIAL_IMAGE_REPOSITORY}:${dayOf(Date.now())}-${chainIds(below).at(-1)?.replace('sha256:', '')}`,
     // containerd retains unpacked layers only for the configuration with which they were loaded.
-    config: top === layers.length - 1 ? config : Buffer.from(JSON.stringify(lower)),
+    // It stores an image together with its tag, so the label is not needed there.
+    config: isContainerd && top === layers.length - 1 ? config : Buffer.from(JSON.stringify(lower)),
     layers: layers.slice(0, top + 1),
   };
 }

@@ -1,5 +1,4 @@
-// The app of the power-cut tests. It has the defaults of `covey up` and never syncs, so only covey
-// makes its data durable.
+// The app of the power-cut tests. It never syncs, so only covey makes its data durable.
 import { setTimeout as pause } from 'node:timers/promises';
 import { records } from '../../e2e/consul-keys.ts';
 import { eventually, must, type NodeName, requestVia, rootCertificate } from '../../e2e/support.ts';
@@ -24,6 +23,7 @@ const COMPOSE_FILE = `services:
     volumes: ["data:/data"]
 volumes:
   data:
+    labels: {covey.replicate: 5s}
 `;
 
 /** Each release has two new layers. The app does not start if either of them is damaged. */
@@ -48,9 +48,10 @@ export async function deployApp() {
   await removeApp(APP);
   const files = { 'compose.yaml': COMPOSE_FILE, Dockerfile: DOCKERFILE, release: '0\n' };
   await laptop.write(APP, files, NOTES_TEMPLATE);
-  await laptop.covey(APP, 'up', '--domain', HOST, '--master', 'node1', '--replica', 'node2', '--yes');
+  const placement = ['--master', 'node1', '--replica', 'node2'];
+  await laptop.covey(APP, 'up', '--domain', HOST, ...placement, '--yes');
   const request = { host: HOST, path: '/notes', ca: await rootCertificate(COORDINATOR), within: 5_000 };
-  const confirmed: string[] = [];
+  let confirmed = 0;
   let releases = 0;
   let isWriting = true;
   const writer = (async () => {
@@ -58,7 +59,7 @@ export async function deployApp() {
       const text = `row${number}`;
       // A failed request is not confirmed.
       const page = await requestVia(COORDINATOR, { ...request, form: { text } }).catch(() => undefined);
-      if (page?.status === 201) confirmed.push(text);
+      if (page?.status === 201) confirmed += 1;
       await pause(WRITE_INTERVAL_MS); // The delay sets the client's write rate.
     }
   })();
@@ -73,8 +74,14 @@ export async function deployApp() {
   return {
     laptop,
     newestSnapshotOn,
-    /** The rows that the app has confirmed, in order. */
-    confirmed,
+    /** Resolves with a snapshot on the replica that the master has created after this call. */
+    async waitForReplication({ master, replica }: Placement): Promise<string> {
+      const before = await newestSnapshotOn(master);
+      return eventually(
+        () => newestSnapshotOn(replica),
+        (newest) => newest > before,
+      );
+    },
     placement: async (): Promise<Placement> => {
       const { master, slave } = (await records()).get(APP) as Record<string, NodeName>;
       return { master, replica: slave } as Placement;
@@ -86,9 +93,9 @@ export async function deployApp() {
     },
     /** Resolves when the app has confirmed a further row. */
     async waitForWrite(): Promise<void> {
-      const before = confirmed.length;
+      const before = confirmed;
       await eventually(
-        async () => confirmed.length,
+        async () => confirmed,
         (count) => count > before,
       );
     },
@@ -98,8 +105,8 @@ export async function deployApp() {
       must(node, 'sh', '-c', 'cd "$1" && md5sum *', 'sh', `${SNAPSHOTS_DIR}/${snapshot}`),
     /** Replaces a large file in the volume, so that the next transfer has something to send. */
     async changeBlob(master: NodeName): Promise<void> {
-      const target = `of=/var/lib/buttervolume/volumes/${VOLUME}/blob`;
-      await must(master, 'dd', 'if=/dev/urandom', target, 'bs=1M', 'count=40', 'status=none');
+      const script = 'rm -f "$1" && head -c 40M /dev/urandom > "$1"';
+      await must(master, 'sh', '-c', script, 'sh', `/var/lib/buttervolume/volumes/${VOLUME}/blob`);
     },
     changeSource: () => laptop.write(APP, { release: `${++releases}\n` }),
     async remove(): Promise<void> {

@@ -46,10 +46,9 @@ function when(node: string, condition: string, action: string): Promise<string> 
 }
 
 /** Replicates a snapshot, lets the client write further rows, and returns how to restore it. */
-async function prepareRestore(app: PowerCutApp, { master }: Placement) {
-  await app.laptop.covey(APP, 'snapshot', 'create', APP, '--wait');
-  const snapshot = await app.newestSnapshotOn(master);
-  const kept = await app.rowsIn(master, snapshot);
+async function prepareRestore(app: PowerCutApp, placement: Placement) {
+  const snapshot = await app.waitForReplication(placement);
+  const kept = await app.rowsIn(placement.master, snapshot);
   await app.waitForWrite();
   const removed = (await app.rows()).slice(kept.length);
   return {
@@ -61,20 +60,18 @@ async function prepareRestore(app: PowerCutApp, { master }: Placement) {
 const moveTo = (node: string): string[] => ['move', APP, '--to', node, '--wait'];
 
 export const MOMENTS: Record<string, Moment> = {
-  'right after a replication': async (app, { master }) => {
-    await app.changeBlob(master);
-    await app.laptop.covey(APP, 'snapshot', 'create', APP, '--wait');
+  'right after a replication': async (app, placement) => {
+    await app.changeBlob(placement.master);
+    await app.waitForReplication(placement);
     return {};
   },
   'while the replica receives a snapshot': async (app, { master, replica }) => {
     const receiver = "--full '^btrfs .*receive'";
     const hasWritten = `[ -n "$(find ${SNAPSHOTS_DIR}/.incoming-* -name blob -size +1M -size -39M 2> /dev/null)" ]`;
     const suspended = when(replica, hasWritten, `pkill -STOP ${receiver}`);
-    await must(master, 'rm', '-f', `/var/lib/buttervolume/volumes/${APP}_data/blob`);
     await app.changeBlob(master);
-    const running = app.laptop.attempt(APP, ['snapshot', 'create', APP, '--wait']);
     await suspended;
-    return { running };
+    return {};
   },
   'while the replica receives an image': async (app, { replica }) => {
     await app.changeSource();

@@ -72,7 +72,7 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
   beforeAll(async () => {
     app = await deployApp();
     await app.waitForWrite();
-    await app.laptop.covey(APP, 'snapshot', 'create', APP, '--wait');
+    await app.waitForReplication(await app.placement());
     await waitUntilProtected();
   });
   afterAll(() => app.remove());
@@ -129,8 +129,7 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
     expect(missingRows(replicated, rows.join('\n'))).toEqual([]);
     if (reached.restore) await expectRestored(reached, rows);
     const { master, replica } = await app.placement();
-    await app.laptop.covey(APP, 'snapshot', 'create', APP, '--wait');
-    const newest = await app.newestSnapshotOn(replica);
+    const newest = await app.waitForReplication({ master, replica });
     expect(await app.checksumsOf(replica, newest)).toBe(await app.checksumsOf(master, newest));
     if (reached.hasNewImage) await app.laptop.covey(APP, 'move', APP, '--to', replica, '--wait');
   });

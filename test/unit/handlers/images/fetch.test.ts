@@ -34,6 +34,7 @@ async function fetchImage(
     engine: {
       image: async () => undefined,
       images: async () => [],
+      listImages: async () => [],
       imageNames: async () => [],
       untagImage: async () => true,
       storage: async () => ({ root: '/nowhere', driver: 'overlay2', isContainerd: false }),
