@@ -1,6 +1,7 @@
 import { addAbortSignal, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { abortError } from '../lib/command.ts';
+import { findReadableTail } from '../lib/readable-tail.ts';
 import {
   abortableUntilStarted,
   callDocker,
@@ -37,7 +38,40 @@ const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 const SPACE = 0x20;
 
+/** Starts the frame with which Docker may end a log that it cannot read further. */
+const ERROR_FRAME_START = Buffer.from([3, 0, 0, 0]);
+const DAMAGE_NOTICE = '[covey: Docker cannot read a part of this log, which a power cut may have damaged]';
+
+/**
+ * Yields the lines of a log. After a damaged part, it yields a notice and then the lines that follow.
+ * Docker often ends such a log without an error, so only the missing last line reveals the damage.
+ */
 export async function* streamLogLines(
+  docker: Docker,
+  socket: string,
+  id: string,
+  options: LogOptions,
+): AsyncGenerator<LogLine, void> {
+  const read = (changes: Partial<LogOptions>) =>
+    streamUntilDamage(docker, socket, id, { ...options, ...changes });
+  async function newestTimeIn(tail: number): Promise<string> {
+    let newest = '';
+    for await (const { time } of read({ tail, follow: false })) if (time > newest) newest = time;
+    return newest;
+  }
+  const end = options.tail > 1 ? await newestTimeIn(1) : '';
+  let time = '';
+  for await (const line of read({})) {
+    if (line.time > time) time = line.time;
+    yield line;
+  }
+  if (time >= end) return;
+  const tail = await findReadableTail(options.tail, async (lines) => (await newestTimeIn(lines)) >= end);
+  yield { stream: 'stderr', time: time || end, line: Buffer.from(DAMAGE_NOTICE), partial: false };
+  yield* read({ tail });
+}
+
+async function* streamUntilDamage(
   docker: Docker,
   socket: string,
   id: string,
@@ -95,7 +129,11 @@ function openLogStream(
 function framedLines(docker: Docker, stream: Readable): Readable {
   const { items, push, end } = createItemStream<LogLine>(stream);
   stream.on('error', end);
+  let hasFailed = false;
   demuxFrames(docker, stream, (name, frame) => {
+    // dockerode passes on an error frame with its header, possibly in several pieces.
+    hasFailed ||= frame.subarray(0, ERROR_FRAME_START.length).equals(ERROR_FRAME_START);
+    if (hasFailed) return;
     const { time, rest } = splitTime(frame);
     const isComplete = rest.at(-1) === NEWLINE;
     for (const line of splitLine(name, time, isComplete ? rest.subarray(0, -1) : rest, isComplete))

@@ -4,6 +4,7 @@ import { runCommand } from '../../lib/command.ts';
 import { programCommit } from '../../lib/commit.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { createLogTail, PEER_LOG_LINES } from '../../lib/peer-log.ts';
+import { findReadableTail } from '../../lib/readable-tail.ts';
 import { version } from '../../lib/version.ts';
 import { formatPeerTarget } from '../../rpc/dial.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
@@ -65,10 +66,16 @@ function missingPartText({ part, node, error: { message, hint = '' } }: MissingP
 }
 
 async function readLocalPeerLog(signal: AbortSignal): Promise<readonly string[]> {
-  const tail = createLogTail();
-  await runCommand('docker', ['logs', '--tail', `${PEER_LOG_LINES}`, 'covey-peer'], {
-    signal,
-    onLine: tail.add,
-  });
-  return tail.lines;
+  async function read(count: number, accept: number[]): Promise<readonly string[]> {
+    const tail = createLogTail();
+    const args = ['logs', '--tail', `${count}`, 'covey-peer'];
+    await runCommand('docker', args, { signal, accept, onLine: tail.add });
+    return tail.lines;
+  }
+  // The first call reports a missing container. Later ones may also fail at a damaged line.
+  const [newest = ''] = await read(1, [0]);
+  const all = await read(PEER_LOG_LINES, [0, 1]);
+  if (newest === '' || all.includes(newest)) return all;
+  const canRead = async (count: number) => (await read(count, [0, 1])).includes(newest);
+  return [...all, ...(await read(await findReadableTail(PEER_LOG_LINES, canRead), [0, 1]))];
 }

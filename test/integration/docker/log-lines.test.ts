@@ -1,3 +1,4 @@
+import { readFile, writeFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
@@ -35,6 +36,16 @@ it('returns each line with its stream and timestamp, and applies `tail` and `sin
     texts(lines.filter(({ time }) => time >= (out[1]?.time ?? ''))),
   );
   expect(await read(id, { since: Date.now() * 1000 })).toEqual([]);
+});
+
+it('continues after the zero bytes that a power cut has left in a log', async () => {
+  const id = await runToExit('for i in 1 2 3 4 5 6 7; do echo line$i; done');
+  const path = (await runCommand('docker', ['inspect', '--format', '{{.LogPath}}', id])).stdout.trim();
+  await writeFile(path, (await readFile(path, 'utf8')).replace('{"log":"line3', '\0'.repeat(20)));
+  expect((await read(id)).map(({ line }) => `${line}`)).toEqual([
+    ...['line1', 'line2', expect.stringContaining('Docker cannot read a part of this log')],
+    ...['line4', 'line5', 'line6', 'line7'],
+  ]);
 });
 
 it('splits a long line into partial pieces that add up to the full line', async () => {
