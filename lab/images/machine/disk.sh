@@ -7,6 +7,7 @@
 #   disk.sh images          list the template's images, one "TAG ID" per line
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
+template=/store/$LAB_TEMPLATE.disk
 command=$1
 shift
 case $command in

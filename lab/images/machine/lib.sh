@@ -1,5 +1,4 @@
 # Shared by the scripts of a lab machine.
-template=/store/$LAB_TEMPLATE.disk
 
 # Creates the loop device nodes. Those that the host or other machines use are missing from this
 # container's /dev.

@@ -3,6 +3,7 @@
 # its disk.
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
+template=/store/$LAB_TEMPLATE.disk
 parent=$(prepare_cgroups)
 loop_nodes
 wait_until_detached "$template"
