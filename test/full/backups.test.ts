@@ -68,7 +68,8 @@ async function fetchBody(path: string): Promise<string> {
 async function expectNoCopy(node: NodeName): Promise<void> {
   for (const kind of ['ps --all', 'network ls', 'volume ls', 'image ls'])
     expect(await must(node, 'docker', ...kind.split(' '))).not.toContain('covey-proof');
-  expect(await must(node, 'ls', '/var/lib/buttervolume/backups')).not.toContain('proof');
+  const work = ['-maxdepth', '2', '-path', '*/backups/*proof*'];
+  expect(await must(node, 'find', '/var/lib/buttervolume', ...work)).toBe('');
 }
 
 /** Copies the backup store to another node, to simulate shared storage. */

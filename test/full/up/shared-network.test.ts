@@ -61,7 +61,8 @@ it('warns about a move that separates them, and status suggests a command that r
   expect(output).toContain(`cannot share the network ${NETWORK}`);
   const [problem] = await eventually(separations, ({ length }) => length > 0);
   await client.paste(suggestionIn(problem?.fix ?? '', 'covey move'));
-  await expectTogether(nodes);
+  // Neither app owns the network, so either may be the one that moves.
+  await expectTogether(await nodesOf('store'));
   await eventually(separations, ({ length }) => length === 0);
 });
 
