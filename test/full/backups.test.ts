@@ -1,5 +1,6 @@
 // The backups of an app from `covey app deploy`: their contents, their verification, and the check of
 // the repository. The tests run in order.
+import { basename } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { postNote } from '../e2e/placement.ts';
 import {
@@ -169,10 +170,12 @@ it('the scheduled check finds a damaged repository, and status reports it', asyn
     await expect
       .poll(() => must('node2', 'consul', 'kv', 'get', `covey/backup-upkeep/${task}`), POLL)
       .toMatch(/^\{"good":.*"node":"node2"/);
-  await must('node2', 'sh', '-c', `rm "$(find ${BACKUPS}/data -type f | head -n 1)"`);
+  const [pack = ''] = (await must('node2', 'find', `${BACKUPS}/data`, '-type', 'f')).split('\n');
+  await must('node2', 'rm', pack);
   await must('node2', 'consul', 'kv', 'delete', 'covey/backup-upkeep/check');
   const status = await eventually(statusText, (text) =>
     text.includes('The check of the backup repository failed: '),
   );
-  expect(status).toContain('does not exist');
+  // restic's wording depends on whether the pack had file contents or directories.
+  expect(status).toContain(basename(pack).slice(0, 10));
 });
