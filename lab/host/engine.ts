@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, open, readFile, rm } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { CoveyError } from '../../src/lib/errors.ts';
+import { readIfExists } from '../../src/lib/files.ts';
 import { capture, type Log, step, until } from '../run.ts';
 import { host } from '../settings.ts';
 import { aptInstall } from './apt.ts';
@@ -79,8 +80,7 @@ async function startEngine(signal?: AbortSignal): Promise<Engine> {
  * reused that PID.
  */
 async function removeStalePidFile(path: string, program: string): Promise<void> {
-  // The file is usually missing. If it is unreadable, dockerd reports that.
-  const text = await readFile(path, 'utf8').catch(() => undefined);
+  const text = await readIfExists(path);
   if (text === undefined) return;
   // The read fails if the process is gone or exiting, so it is not the running program.
   const command = await readFile(`/proc/${Number(text)}/comm`, 'utf8').catch(() => '');

@@ -40,7 +40,7 @@ let watching: Promise<RunResult>;
 /** Starts the receiver of the webhook, and returns its URL. */
 async function startWebhook(address: string): Promise<string> {
   const server = createServer(async (request, response) => {
-    // A power cut can break off a request.
+    // A power cut can break off a request. A message that never arrives fails the test that awaits it.
     const message = await json(request).catch(() => undefined);
     if (message) received.push(message as WebhookMessage);
     response.end();

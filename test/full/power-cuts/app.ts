@@ -57,7 +57,7 @@ export async function deployApp() {
   const writer = (async () => {
     for (let number = 0; isWriting; number++) {
       const text = `row${number}`;
-      // A failed request is not confirmed.
+      // Requests fail while a node is off. Such a row is not confirmed, so the error does not matter.
       const page = await requestVia(COORDINATOR, { ...request, form: { text } }).catch(() => undefined);
       if (page?.status === 201) confirmed += 1;
       await pause(WRITE_INTERVAL_MS); // The delay sets the client's write rate.

@@ -90,7 +90,7 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
     );
   }
 
-  /** A restore that had not finished may have been undone, but must not have been applied in part. */
+  /** A finished restore must stay in effect. The rows that any restore removes must be in a snapshot. */
   async function expectRestored({ restore, running }: Reached, rows: string[]): Promise<void> {
     const { kept = [], removed = [] } = restore ?? {};
     expect(missingRows(kept, rows.join('\n'))).toEqual([]);
