@@ -33,7 +33,10 @@ export const BEFORE_MIGRATE_LABEL = 'before-migrate';
 /** Labels a volume before `covey cp` replaced files. These snapshots expire. */
 export const BEFORE_COPY_LABEL = 'before-copy';
 
-/** Labels a volume before a failed deploy whose undo has left the data as it is. These expire too. */
+/**
+ * Labels a volume before a failed deploy whose undo has left the data as it is, or what a move has
+ * left on the old master. These expire too.
+ */
 export const BEFORE_DEPLOY_LABEL = 'before-deploy';
 
 /** Labels the data that a volume had when it was removed or another node's data replaced it. */

@@ -12,12 +12,13 @@ import { shellQuote } from '../../lib/shell-quote.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import { isReplicationSnapshot } from '../../volumes/sets.ts';
-import { DIVERGED_LABEL, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
+import { BEFORE_DEPLOY_LABEL, DIVERGED_LABEL, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import {
   isSnapshotOfCurrentVolume,
   isVolumeEmpty,
   isVolumeUnchangedSince,
   removeSavedVolume,
+  snapshotIfOnlyCopy,
 } from '../../volumes/unchanged.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 import { discardPreviewSnapshots, saveLastState } from './last-state.ts';
@@ -58,6 +59,8 @@ export const clearStep = defineNodeStep({
      * is saved in a safety snapshot.
      */
     leftTo: z.string(),
+    /** The volumes whose data this node has sent to the new master. */
+    moved: z.array(z.string()).optional(),
     /**
      * The directories of the releases that a rollback may return to. Their git data is retained.
      * Null means that they are unknown, so all are retained. Absent means none, as in version
@@ -82,7 +85,7 @@ export const clearStep = defineNodeStep({
   }),
   app: 'leaves',
   run: async (deps: ClearDeps, action, { signal, report }) => {
-    const { name, project, folder, everything, volumes, leftTo } = action;
+    const { name, project, folder, everything, volumes, leftTo, moved = [] } = action;
     const { past = [], spared = [], unnamed = false, copies, onlyManaged, isFinal, discardsSince } = action;
     const { engine, store, registration, deployRoot } = deps;
     const anonymous = unnamed ? exclusiveAnonymousVolumes(await engine.containers({ signal }), project) : [];
@@ -115,7 +118,12 @@ export const clearStep = defineNodeStep({
       // Docker cannot remove a volume that a container references, even a stopped one.
       const users = present.has(volume) ? await engine.containers({ volume, signal }) : [];
       if (isData && discardsSince === undefined)
-        await saveVolumeState(deps, volume, { leftTo, isHeld: users.length > 0, signal });
+        await saveVolumeState(deps, volume, {
+          leftTo,
+          hasMoved: moved.includes(volume),
+          isHeld: users.length > 0,
+          signal,
+        });
       if (users.length > 0) throw volumeInUseError(volume, users);
       const last = isData && isFinal ? await store.newest(volume) : null;
       if (last && !(await isVolumeEmpty(store, volume))) await saveLastState(store, last.name, signal);
@@ -222,11 +230,26 @@ function volumeInUseError(volume: string, users: readonly { name: string }[]): C
 async function saveVolumeState(
   { store, isShared }: ClearDeps,
   volume: string,
-  { leftTo, isHeld, signal }: { leftTo: string; isHeld: boolean; signal: AbortSignal },
+  {
+    leftTo,
+    hasMoved,
+    isHeld,
+    signal,
+  }: { leftTo: string; hasMoved: boolean; isHeld: boolean; signal: AbortSignal },
 ): Promise<void> {
   const hasCurrentState = (name: string) => isVolumeUnchangedSince(store, volume, name, { signal });
   const isEnough = (name: string) =>
     isHeld ? isSnapshotOfCurrentVolume(store, volume, name, { signal }) : hasCurrentState(name);
+  if (hasMoved) {
+    // The new master already replicates to this node. A plain snapshot could sort after its replicas,
+    // and a failover would then start from the data before the move.
+    if (isHeld) {
+      const saved = (await store.snapshots(volume)).findLast(({ mark }) => mark === BEFORE_DEPLOY_LABEL);
+      if (saved && (await isEnough(saved.name))) return;
+    }
+    await snapshotIfOnlyCopy(store, volume, BEFORE_DEPLOY_LABEL, { signal });
+    return;
+  }
   const newest = await store.newest(volume);
   if (leftTo === '') {
     // If a volume of this name is created again, replication's snapshots are thinned out in minutes.

@@ -220,7 +220,8 @@ export function addCleanup(steps: PlanBuilder, input: DeployInput, old: AppRecor
     // An old master loses its live volumes even if it becomes the slave, which only has snapshots.
     const everything = wasMaster || !stays;
     const volumes = everything ? old.volumes : droppedVolumes(record, old);
-    addCleanupOn(steps, input, node, { stays, everything, volumes, isOut: !stays });
+    const moved = wasMaster ? volumes.filter((volume) => record.volumes.includes(volume)) : [];
+    addCleanupOn(steps, input, node, { stays, everything, volumes, moved, isOut: !stays });
   }
 }
 
@@ -232,7 +233,7 @@ export function addCleanupOn(
   steps: PlanBuilder,
   input: DeployInput,
   node: string,
-  options: { stays: boolean; everything: boolean; volumes: string[]; isOut: boolean },
+  options: { stays: boolean; everything: boolean; volumes: string[]; moved?: string[]; isOut: boolean },
 ): void {
   const { identity, releaseDir, existing, record } = input;
   const staying = perNodeVolumesOn(node, record);
@@ -242,7 +243,7 @@ export function addCleanupOn(
     ...staying,
   ];
   const { name, project } = identity;
-  const { stays, everything, volumes, isOut } = options;
+  const { stays, everything, volumes, moved = [], isOut } = options;
   steps.add(node, isOut ? 'remove the app from this node' : 'clean up the previous release', {
     kind: 'clear',
     folder: stays ? releaseDir : '',
@@ -251,6 +252,7 @@ export function addCleanupOn(
     everything,
     volumes,
     leftTo: '',
+    ...(moved.length > 0 && { moved }),
     past: stays && existing ? pastDirectoriesAfter(input, existing.record) : [],
     ...(retained.length > 0 && { spared: retained }),
     ...(everything && { copies: true }),

@@ -1,7 +1,7 @@
 // The app of the power-cut tests. It never syncs, so only covey makes its data durable.
 import { setTimeout as pause } from 'node:timers/promises';
 import { records } from '../../e2e/consul-keys.ts';
-import { eventually, must, type NodeName, requestVia, rootCertificate, runOn } from '../../e2e/support.ts';
+import { eventually, must, type NodeName, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { createLaptop, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 
@@ -77,14 +77,10 @@ export async function deployApp() {
     /** Resolves with a snapshot on the replica that the master has created after this call. */
     async waitForReplication({ master, replica }: Placement): Promise<string> {
       const before = await newestSnapshotOn(master);
-      // After a move, the replica also has a snapshot of its own, from the removal of its volume.
-      const isFromMaster = async (name: string) =>
-        name > before && (await runOn(master, ['test', '-d', `${SNAPSHOTS_DIR}/${name}`])).exitCode === 0;
-      const findNew = async () => {
-        const newest = await newestSnapshotOn(replica);
-        return (await isFromMaster(newest)) ? newest : '';
-      };
-      return eventually(findNew, Boolean);
+      return eventually(
+        () => newestSnapshotOn(replica),
+        (newest) => newest > before,
+      );
     },
     placement: async (): Promise<Placement> => {
       const { master, slave } = (await records()).get(APP) as Record<string, NodeName>;

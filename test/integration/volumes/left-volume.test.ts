@@ -1,7 +1,7 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { clearStep } from '../../../src/engine/actions/clear.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { StepFakes } from '../../support/steps.ts';
@@ -44,7 +44,7 @@ async function setUpNode({ listsContainer = true, shared = [] as string[] } = {}
     isShared: (name: string) => shared.includes(name),
     deployRoot,
   } as unknown as StepFakes;
-  const leave = (leftTo: string, isFinal = false) =>
+  const leave = (leftTo: string, fields: { isFinal?: boolean; moved?: string[] } = {}) =>
     clearStep.run(
       deps,
       {
@@ -55,8 +55,8 @@ async function setUpNode({ listsContainer = true, shared = [] as string[] } = {}
         everything: true,
         volumes: [VOLUME],
         leftTo,
-        isFinal,
         past: [],
+        ...fields,
       },
       options,
     );
@@ -101,9 +101,45 @@ it('accumulates no snapshots on the old master of a move while a container block
   const { leave } = await setUpNode();
   for (const text of ['one', 'two', 'three']) {
     await write(text);
-    await expect(leave('')).rejects.toMatchObject({ code: 'conflict' });
+    await expect(leave('', { moved: [VOLUME] })).rejects.toMatchObject({ code: 'conflict' });
   }
-  expect(await marks()).toEqual([null]);
+  expect(await marks()).toEqual(['before-deploy']);
+});
+
+describe('on the old master of a move, which has already received a replica from the new master', () => {
+  /** Returns the name of the replica. */
+  async function moveAndReplicate(): Promise<string> {
+    await store.create(VOLUME);
+    await write('before the move');
+    await store.snapshot(VOLUME);
+    await store.create('elsewhere');
+    await writeFile(path.join(store.volumePath('elsewhere'), 'row'), 'after the move');
+    const sources = new Map([[VOLUME, store.volumePath('elsewhere')]]);
+    return (await store.snapshotSetFrom(sources, { isForReplication: true }))[VOLUME] ?? '';
+  }
+
+  async function clear(): Promise<void> {
+    const { state, leave } = await setUpNode();
+    state.isNamed = false;
+    await leave('', { moved: [VOLUME] });
+    expect(await store.exists(VOLUME)).toBe(false);
+  }
+
+  it('a failover would start from that replica', async () => {
+    const replica = await moveAndReplicate();
+    await clear();
+    expect((await store.newest(VOLUME))?.name).toBe(replica);
+    expect(await marks()).toEqual([null, null]);
+  });
+
+  it('a write to the old volume is saved, and does not replace the replica', async () => {
+    const replica = await moveAndReplicate();
+    await write('by hand');
+    await clear();
+    expect((await store.newest(VOLUME))?.name).toBe(replica);
+    const saved = (await store.snapshots(VOLUME)).find(({ mark }) => mark === 'before-deploy');
+    expect(await readFile(path.join(saved?.subvolume.path ?? '', 'row'), 'utf8')).toBe('by hand');
+  });
 });
 
 it('saves the writes since the last replication, although the other node has the newest snapshot', async () => {
@@ -129,7 +165,7 @@ it.each([
     if (hasData) await write('an order');
     const { state, leave } = await setUpNode();
     state.isNamed = false;
-    await leave('', true);
+    await leave('', { isFinal: true });
     expect(await marks()).toEqual(expected);
   },
 );

@@ -150,6 +150,15 @@ describe('a deploy plan', () => {
     );
   });
 
+  it('tells the old master of a move which of its volumes the new master has', () => {
+    const move = plan({
+      before: { master: 'n1', slave: 'n2', volumes: ['kept', 'dropped'] },
+      after: { master: 'n2', slave: 'n1', volumes: ['kept'] },
+    });
+    expect(actionOf(move, 'clear@n1')).toMatchObject({ moved: [`${identity.project}_kept`] });
+    expect(actionOf(move, 'clear@n2')).not.toHaveProperty('moved');
+  });
+
   it('lets the slave fetch exactly the commit that was inspected', () => {
     expect(actionOf(plan({ after: { master: 'n1', slave: 'n2' } }), 'fetch@n2')).toMatchObject({
       repo: identity.repoUrl,
