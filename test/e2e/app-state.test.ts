@@ -1,10 +1,12 @@
 // An app's secret, certificate and cron jobs follow it through a move and a power cut. They share one app,
 // so that the other tests run while the cron jobs wait for their minute. The tests run in order.
+
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { readLog } from './container-log.ts';
 import { waitUntilIdle } from './moves.ts';
 import {
   composeFile,
@@ -194,7 +196,7 @@ it('a secret’s value appears in no log, state file, CLI output or Consul key',
   const files = '/deploy/*/covey.compose.yml /deploy/*/.env /var/lib/covey/*.json /var/lib/covey/secrets/*';
   const onNodes = NODES.flatMap((node) => [
     must(node, 'sh', '-c', 'docker inspect $(docker ps -aq)'),
-    must(node, 'sh', '-c', 'docker logs covey-peer 2>&1'),
+    readLog(node),
     // Some of these files may be missing on a node.
     must(node, 'sh', '-c', `cat ${files} 2>/dev/null; true`),
   ]);

@@ -1,9 +1,11 @@
 // What the scripts of the old handler's operators rely on: Consul events, the maintenance key, `HAPROXY`
 // and the old spellings of commands. The tests run in order, on one app.
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { readLog } from './container-log.ts';
 import { arm, disarm } from './fault-injection.ts';
 import { expectRoles } from './placement.ts';
 import {
@@ -18,7 +20,6 @@ import {
   publish,
   record,
   requestVia,
-  runOn,
 } from './support.ts';
 
 const HOST = 'operators.lab';
@@ -99,10 +100,10 @@ describe('consul event', () => {
     await fireEvent('node2', 'deploy', `{"repo": "${name}"}`);
     for (const node of NODES) {
       await eventually(
-        () => runOn(node, ['docker', 'logs', '--since', '5m', 'covey-peer']),
-        ({ stdout }) =>
-          stdout.includes(`Unknown event name: ${name}`) &&
-          stdout.includes('Wrong event payload format. Please provide json: '),
+        () => readLog(node, { since: new Date(Date.now() - 300_000).toISOString() }),
+        (log) =>
+          log.includes(`Unknown event name: ${name}`) &&
+          log.includes('Wrong event payload format. Please provide json: '),
       );
     }
     expect(await record(app.name)).toEqual(before);

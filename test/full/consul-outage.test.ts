@@ -1,9 +1,11 @@
 // Miniflux with PostgreSQL keeps serving and replicating during faults of Consul. The tests run in
 // order, on one app whose master is node1 and whose slave is node2. `COVEY_OUTAGE_SECONDS` sets the
 // length of each fault.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { waitUntilAlive } from '../e2e/automatic-takeover-app.ts';
+import { readLog } from '../e2e/container-log.ts';
 import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
 import { fetchPage } from '../e2e/up/laptop.ts';
 import { browser } from '../real-apps/browser.ts';
@@ -113,13 +115,8 @@ it("restarts a crashed database without a majority, also after a restart of the 
   await expectRestartAfterCrash();
   await must('node1', 'docker', 'restart', 'covey-peer');
   await eventually(
-    () =>
-      runOn('node1', [
-        'sh',
-        '-c',
-        'docker logs --since "$(docker inspect -f {{.State.StartedAt}} covey-peer)" covey-peer 2>&1',
-      ]),
-    ({ stdout }) => stdout.includes('The peer is listening'),
+    () => readLog('node1', { since: 'start' }),
+    (log) => log.includes('The peer is listening'),
   );
   await expectRestartAfterCrash();
 });

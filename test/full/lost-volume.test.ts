@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
+import { readLog } from '../e2e/container-log.ts';
 import { postNote, resourcesOn } from '../e2e/placement.ts';
 import {
   composeFile,
@@ -38,11 +39,10 @@ afterAll(async () => {
 /** Starts the peer of node1, and returns its message about the lost volume once it has logged that. */
 async function startPeerWithout(volume: string): Promise<string> {
   const message = `The master node1 has lost volume ${volume}`;
-  const startedAt = new Date().toISOString();
   await must('node1', 'docker', 'start', 'covey-peer');
   await eventually(
-    () => runOn('node1', ['docker', 'logs', '--since', startedAt, 'covey-peer']),
-    ({ stdout }) => stdout.includes(message),
+    () => readLog('node1', { since: 'start' }),
+    (log) => log.includes(message),
   );
   return message;
 }

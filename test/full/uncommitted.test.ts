@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import { readLog } from '../e2e/container-log.ts';
 import { waitForAllNodes } from '../e2e/drill-app.ts';
 import { arm, disarm } from '../e2e/fault-injection.ts';
 import { FAULTS, type Fault, waitUntilIdle } from '../e2e/moves.ts';
@@ -178,7 +179,7 @@ it('an old master that restarts during a partition does not start the app that h
   await must('node2', 'docker', 'restart', 'covey-peer');
   // The peer uses its stored records after 30 s, and they name it as the master.
   const log = await eventually(
-    () => must('node2', 'sh', '-c', 'docker logs --since "$1" covey-peer 2>&1', 'sh', since),
+    () => readLog('node2', { since }),
     (text) => /Starting the app|Cannot start the app/.test(text),
     90_000,
   );

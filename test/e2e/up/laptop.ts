@@ -123,7 +123,7 @@ export async function postForm(host: string, path: string, text: string): Promis
 /** Returns the files and Consul keys of all nodes that contain the text. */
 export async function findLeaks(text: string): Promise<string[]> {
   const script = `grep -rlsF -e "$1" /deploy /var/lib/covey /etc/covey
-docker logs covey-peer 2>&1 | grep -F -e "$1"
+grep -ahF -e "$1" "$(docker inspect -f {{.LogPath}} covey-peer)"*
 consul kv get -recurse | grep -F -e "$1" | cut -d: -f1`;
   const found = await Promise.all(NODES.map((node) => must(node, 'sh', '-c', script, 'sh', text)));
   return found.flatMap((lines) => lines.split('\n').filter((line) => line !== ''));

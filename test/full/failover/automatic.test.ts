@@ -1,8 +1,10 @@
 // Two apps from `covey up` lose their master node1 in one power cut, under bad conditions. The slave of
 // `picky` lacks a host path. `fragile` has broken services, and is in the middle of a deploy. The tests
 // run in order.
+
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { arm, disarm } from '../../e2e/fault-injection.ts';
 import { changePeerSettings, restorePeerSettings } from '../../e2e/peer-settings.ts';
 import { covey, eventually, must, NODES, type NodeName, runOn } from '../../e2e/support.ts';
@@ -192,7 +194,7 @@ describe('the loss of the master', () => {
     await lab.kill('node1');
     deploying?.kill();
     await expect
-      .poll(() => shell('node2', `docker logs --since ${since} covey-peer 2>&1`), POLL)
+      .poll(() => readLog('node2', { since }), POLL)
       .toContain(`host path ${HOST_PATH} does not exist`);
     await must('node2', 'mkdir', HOST_PATH);
     await expect.poll(() => recordOf(PICKY), POLL).toMatchObject({ master: 'node2' });

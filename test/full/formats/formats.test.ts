@@ -1,12 +1,14 @@
 // Each released version writes its data in a new lab, and its peers die during a move. This version
 // then opens everything that they have left. The tests of a version run in order.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { RELEASES, removeMachines, upAtRelease, upgradeNodes } from '../../../lab/releases.ts';
 import { JOURNAL_PREFIX } from '../../../src/app/keys.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { arm } from '../../e2e/fault-injection.ts';
 import { expectAt, postNote } from '../../e2e/placement.ts';
-import { covey, must, NODES, type PublishedApp, publish, record, runOn } from '../../e2e/support.ts';
+import { covey, must, NODES, type PublishedApp, publish, record } from '../../e2e/support.ts';
 import { deployWithOldCli, expectPage, gitApp, WAIT } from './git-app.ts';
 import { uploadedApp } from './uploaded-app.ts';
 
@@ -80,8 +82,7 @@ describe.each(FORMATS)('format $format, written by version $version', ({ format,
   it('every peer reads its state files, and reports no problem', async () => {
     for (const node of NODES) {
       await expect.poll(async () => (await covey(node, 'status')).stdout, WAIT).toContain('All is well.');
-      const { stdout, stderr } = await runOn(node, ['docker', 'logs', 'covey-peer']);
-      expect(stdout + stderr).not.toContain('is corrupt or has an unexpected format');
+      expect(await readLog(node)).not.toContain('is corrupt or has an unexpected format');
     }
   });
 

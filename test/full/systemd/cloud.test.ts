@@ -1,5 +1,6 @@
 // Follows the README on servers as a cloud delivers them: behind NAT and a closed firewall, without
 // Docker, with Docker Hub's pull limit and with a public CA. Each test continues the previous one.
+
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -7,6 +8,7 @@ import { ensureImages } from '../../../lab/host/images.ts';
 import { requestSite } from '../../../lab/http-client.ts';
 import { images } from '../../../lab/settings.ts';
 import { CLOUD_NETWORK, type DockerHub, type FirewallRule } from '../../../lab/systemd/cloud.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { tempDir } from '../../integration/peer/installed.ts';
 import { type AcmeCa, startPebble } from '../../integration/proxy/acme-ca.ts';
 import {
@@ -205,7 +207,7 @@ it('the slave takes over without Docker Hub, and renews the certificate', async 
   await expect.poll(() => visit(slave), WAIT).toMatchObject({ status: 200 });
   expect(JSON.parse((await visit(slave)).body)).toContainEqual(notes[0]);
   await expect.poll(() => dns.query(HOST), WAIT).not.toContain(addresses[master]);
-  const readCaddyLog = () => shell(slave, `docker logs --since ${since} covey-caddy 2>&1`);
+  const readCaddyLog = () => readLog(slave, { container: 'covey-caddy', since, shell });
   await expect.poll(readCaddyLog, WAIT).toContain('certificate renewed successfully');
   await expect.poll(() => servedSerial(slave), WAIT).not.toBe(serial);
 });

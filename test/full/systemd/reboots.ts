@@ -1,6 +1,8 @@
 // Updates of the operating system, and rolling and ordinary reboots.
+
 import { expect, it } from 'vitest';
 import { requestSite } from '../../../lab/http-client.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import {
   addressOf,
   bootIds,
@@ -73,12 +75,11 @@ export function testReboots(): void {
     await must(['failover', 'off', 'book']);
     const { master, slave } = await placement();
     const third = SERVERS.find((server) => server !== master && server !== slave) ?? '';
-    const readPeerLog = () =>
-      shell(
-        third,
-        'docker logs --since $(docker inspect -f {{.State.StartedAt}} covey-peer) covey-peer 2>&1 | grep Cached | tail -n 1',
-      );
-    await expect.poll(readPeerLog, WAIT).toContain(`Cached the site certificates of ${master}`);
+    const lastCaching = async () =>
+      (await readLog(third, { since: 'start', shell }))
+        .split('\n')
+        .findLast((line) => line.includes('Cached'));
+    await expect.poll(lastCaching, WAIT).toContain(`Cached the site certificates of ${master}`);
     const request = { host: HOST, path: '/health', ca: await siteCa() };
     const outcomes = new Set();
     let hasBooted = false;

@@ -4,6 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { waitUntilHealthy } from '../../e2e/automatic-takeover-app.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { covey, eventually, must, NODES, record } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { ON_NODES } from './use-project.ts';
@@ -113,9 +114,10 @@ it('waits for an operator if the lost master had unprotected writes, and lists t
     'mkdir /app/invoices && echo paid > /app/invoices/1 && sync /app/invoices/1 /app/invoices /app',
   );
   await eventually(status, (text) => text.includes('./invoices'));
+  const since = new Date().toISOString();
   await lab.kill('node2');
   await eventually(
-    () => must('node3', 'sh', '-c', 'docker logs --since 2m covey-peer 2>&1'),
+    () => readLog('node3', { since }),
     (log) => log.includes('Cannot fail over the app: only node2 has the data in ./invoices'),
     60_000,
     1_000,
