@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
 import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
@@ -29,6 +29,7 @@ async function createSlave(apps: Record<string, TestApp>) {
     networks: [] as string[],
     paths: [] as string[],
     freeSubnets: 9,
+    isSubnetTaken: true,
     isMasterAlive: true,
     isDockerUp: true,
     index: 1,
@@ -65,7 +66,8 @@ async function createSlave(apps: Record<string, TestApp>) {
       containers: () => [{ name: 'squatter', project: '' } as Container],
       engine: {
         networks: () => query('networks', node.networks),
-        networkProblem: (specs) => query('probe', specs[0]?.subnets ? 'Pool overlaps' : undefined),
+        networkProblem: (specs) =>
+          query('probe', specs[0]?.subnets && node.isSubnetTaken ? 'Pool overlaps' : undefined),
         freeSubnets: () => query('subnets', node.freeSubnets),
         hasHostPath: (path) => query('path', node.paths.includes(path)),
         isInSwarm: () => query('swarm', false),
@@ -101,6 +103,9 @@ const withVolume = (volume: object): TestApp => ({
   model: { volumes: { v: volume } },
 });
 const onHost = (web: object): TestApp => ({ web: { network_mode: 'host', networks: {}, ...web } });
+const WITH_SUBNET: TestApp = {
+  model: { networks: { default: { ipam: { config: [{ subnet: '10.9.0.0/24' }] } } } },
+};
 const READ_ONLY = { read_only: true };
 
 it.each<[string, TestApp, string]>([
@@ -110,11 +115,7 @@ it.each<[string, TestApp, string]>([
   ['a port that it exposes on the host network', onHost({ expose: ['81/tcp'] }), 'port 81 of service web'],
   ['a port that it lists on the host network', onHost({ ports: [{ target: 81 }] }), 'port 81 of service web'],
   ['an address', { web: { ports: [{ published: '82', host_ip: '127.0.9.9' }] } }, 'published on 127.0.9.9'],
-  [
-    'a subnet',
-    { model: { networks: { default: { ipam: { config: [{ subnet: '10.9.0.0/24' }] } } } } },
-    'Pool overlaps',
-  ],
+  ['a subnet', WITH_SUBNET, 'Pool overlaps'],
   ['a container name', { record: { ct: { web: 'squatter' } } }, 'container squatter belongs to'],
   ['a read-only directory', mounting('/opt/conf', READ_ONLY), 'host path /opt/conf'],
   ['a writable directory', mounting('/mnt/nas', {}), 'host path /mnt/nas'],
@@ -138,6 +139,17 @@ it.each<[string, TestApp]>([
   ['an app whose release has not arrived', { ...joining('backend'), record: { deploy_id: '2' } }],
 ])('reports no obstacle for %s', async (_, shop) => {
   expect(await (await createSlave({ shop })).refresh()).toEqual({});
+});
+
+it('reports a subnet that is taken later within 30 s, although no record has changed', async () => {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const { node, refresh } = await createSlave({ shop: WITH_SUBNET });
+  node.isSubnetTaken = false;
+  expect(await refresh()).toEqual({});
+  Object.assign(node, { isSubnetTaken: true, networks: ['squatter'] });
+  clock.mockReturnValue(30_000);
+  expect(await refresh()).toEqual({ shop: expect.stringContaining('Pool overlaps') });
 });
 
 it('withdraws an obstacle in the first round after its fix', async () => {
