@@ -84,3 +84,22 @@ test('Ctrl-C after the commit does not announce an undo', async () => {
     'covey: Interrupted too late: the deploy of shop was completed.',
   ]);
 });
+
+test('a second Ctrl-C stops waiting for the operation', async () => {
+  const served = await startFakePeer({
+    Apps: async () => ({ apps: [{ name: app, repo: 'r', branch: 'b', master: 'node1' }] }),
+    async *Deploy(_, { signal }) {
+      yield { plan };
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    },
+    History: async () => ({ operations: [] }),
+  });
+  const running = covey(['move', app, '--to', 'node2', ...peerArgs(served)]);
+  running.stderr.once('data', () => running.kill('SIGINT'));
+  for await (const line of running) if (line.startsWith('Plan:')) running.kill('SIGINT');
+  const { signal, stderr } = await running;
+  expect({ signal, stderr }).toEqual({
+    signal: 'SIGINT',
+    stderr: 'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.',
+  });
+});
