@@ -101,6 +101,24 @@ describe('an app that needs a host path', () => {
     await waitForFailover(PICKY, 'automatic');
   });
 
+  it('can be restarted during the image copy of a deploy, and its slave still gets the images', async () => {
+    const imagesOn = (node: NodeName) =>
+      shell(node, `docker images --format '{{.Tag}}' covey-kept/${PICKY} | sort`);
+    const copy = await arm('node3', 'run:build', 'wait');
+    onTestFinished(() => disarm('node3'));
+    await laptop.write(PICKY, { release: 'interrupted' });
+    const deploying = laptop.attempt(PICKY, ['up', '--yes']);
+    await copy.reached();
+    await expect.poll(() => shell('node1', `consul kv get lock/app/${PICKY}`), POLL).toContain('givesWay');
+    const images = await imagesOn('node1');
+    expect(await imagesOn('node3')).not.toBe(images);
+
+    await laptop.covey(PICKY, 'restart', PICKY);
+    const { exitCode, all } = await deploying;
+    expect([exitCode, all]).toEqual([0, expect.stringContaining('node3 repeats the step in the background')]);
+    await expect.poll(() => imagesOn('node3'), POLL).toBe(images);
+  });
+
   it('gets a new slave in a drain only if that node has the path and is not cordoned', async () => {
     const plannedNodes = async () => {
       const { moves } = JSON.parse(
@@ -148,6 +166,15 @@ describe('an app that needs a host path', () => {
     expect(await laptop.covey(PICKY, 'failover', 'on', PICKY)).toContain('failover: automatic');
     await expect.poll(readLease, POLL).toContain(`"${PICKY}"`);
     expect(await pickyStart('node1')).toBe(started);
+  });
+
+  it('gets a lease term that follows `--after`', async () => {
+    const term = async () => JSON.parse(await readLease()).terms?.[PICKY];
+    await laptop.covey(PICKY, 'failover', 'on', PICKY, '--after', '1m');
+    await expect.poll(term, POLL).toBe(60_000);
+    // The lease omits the default term.
+    await laptop.covey(PICKY, 'failover', 'on', PICKY, '--after', '10s');
+    await expect.poll(term, POLL).toBeUndefined();
   });
 
   it('keeps running while it gets another slave, with a warning that this one lacks the path', async () => {
