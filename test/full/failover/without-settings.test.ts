@@ -177,3 +177,11 @@ describe('the returning master', () => {
     await expect.poll(statusText, POLL).toContain(diverged);
   });
 });
+
+it('the missing replica is reported after a redeploy too, until the operator chooses no slave', async () => {
+  const show = async () => (await covey('node3', 'app', 'show', manual.name)).stdout;
+  await deploy('node3', manual.http, '--same-commit', '--wait');
+  expect(await show()).toContain('has had no replica');
+  await deploy('node3', manual.http, '--same-commit', '--master', 'node1', '--wait');
+  await expect.poll(show, POLL).not.toContain('has had no replica');
+});
