@@ -55,9 +55,14 @@ it('publishes all nodes, and assigns the floating IP to one', async () => {
   await expectFloatingIpServes();
 });
 
-it('the floating IP stays on its holder and serves without its Consul agent and without a majority', async () => {
+// With a majority, another node could acquire the address. Without one, the holder's agent accepts calls
+// but cannot complete them.
+it.each([
+  ["the holder's Consul agent", (holder: string) => [holder]],
+  ['a Consul majority', without],
+])('the floating IP stays on its holder and serves without %s', async (_, agentsToKill) => {
   const [holder = ''] = await holders();
-  const killed = [holder, ...without(holder).slice(1)];
+  const killed = agentsToKill(holder);
   for (const node of killed) await must(node, 'docker', 'kill', 'covey-consul');
   try {
     for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt; ) {
