@@ -131,6 +131,8 @@ it('a backup that fails verification is reported as a problem, and the app keeps
   await inApp('touch', '/data/broken');
   await backup('node2', 'create', app.name, '--wait');
   await inApp('rm', '/data/broken');
+  // The `after` command has removed the dump on the master.
+  expect(await inApp('ls', '/data')).toBe('notes\ntmp\n');
   const { exitCode, stderr } = await covey('node2', 'backup', 'verify', app.name);
   expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining('covey-proof-web-1 ')]);
   const problem = `the backup of ${shortName(app)} failed. The newest verified backup is `;
