@@ -104,7 +104,13 @@ describe('a move', () => {
     expect(JSON.parse(stdout).operations.at(-1)).toMatchObject(move);
   });
 
-  it('leaves a snapshot of a volume that is no longer declared', async () => {
+  it('to a drained node succeeds, and leaves a snapshot of a volume that is no longer declared', async () => {
+    // A real drain would also move the replica away from node1.
+    await must('node3', 'consul', 'kv', 'put', 'covey/cordons/node1', 'drained');
+    onTestFinished(async () => void (await must('node3', 'covey', 'node', 'uncordon', 'node1')));
+    await expect
+      .poll(() => must('node3', 'covey', 'node', 'list'), { timeout: 30_000 })
+      .toMatch(/^node1 .* drained$/m);
     app = await publish('move', { compose: withVolumes('data') });
     const { stdout } = await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2', '--wait');
     expect(stdout).toContain('Volume more is no longer declared');
