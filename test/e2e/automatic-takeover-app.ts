@@ -1,11 +1,4 @@
-import { covey, eventually, must, type NodeName } from './support.ts';
-
-export const waitUntilHealthy = (node: NodeName) =>
-  eventually(
-    () => covey(node, 'debug', 'health'),
-    ({ exitCode }) => exitCode === 0,
-    180_000,
-  );
+import { eventually, must, type NodeName } from './support.ts';
 
 export const waitUntilAlive = (observer: NodeName, node: NodeName) =>
   eventually(

@@ -8,7 +8,7 @@ export async function waitForPeer(node: string): Promise<void> {
   await eventually(
     () => covey(node, 'debug', 'health'),
     ({ exitCode }) => exitCode === 0,
-    120_000,
+    180_000,
   );
 }
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { waitUntilHealthy } from '../e2e/automatic-takeover-app.ts';
 import { readLog } from '../e2e/container-log.ts';
+import { waitForPeer } from '../e2e/peer-settings.ts';
 import { postNote, resourcesOn } from '../e2e/placement.ts';
 import {
   composeFile,
@@ -31,7 +31,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await must('node1', 'docker', 'start', 'covey-peer');
-  await waitUntilHealthy('node1');
+  await waitForPeer('node1');
   await destroy(app.http);
   await dropSnapshots(app);
 });

@@ -3,9 +3,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { requestSite } from '../../../lab/http-client.ts';
 import * as lab from '../../../lab/lab.ts';
-import { waitUntilAlive, waitUntilHealthy } from '../automatic-takeover-app.ts';
+import { waitUntilAlive } from '../automatic-takeover-app.ts';
 import { records } from '../consul-keys.ts';
 import { floatingIp, holders, manageZone, nodesInDns, useDnsServer } from '../dns-lab.ts';
+import { waitForPeer } from '../peer-settings.ts';
 import { covey, eventually, must, NODES, type NodeName, requestVia, rootCertificate } from '../support.ts';
 import { clearWriteLogs, loggingCommand, overlaps, WRITE_LOG_DIR, writePeriods } from '../write-log.ts';
 import { createLaptop, type Laptop, removeApp } from './laptop.ts';
@@ -44,7 +45,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   for (const node of NODES) await lab.heal(node);
-  await Promise.all(NODES.map(waitUntilHealthy));
+  await Promise.all(NODES.map(waitForPeer));
   await removeApp(APP);
   await clearWriteLogs();
   await laptop.remove();

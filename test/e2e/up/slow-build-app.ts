@@ -1,7 +1,8 @@
 // An app with the defaults of `covey up`, a migration task, and a build that a test can hold.
 import { afterAll, beforeAll, expect } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { waitUntilAlive, waitUntilHealthy } from '../automatic-takeover-app.ts';
+import { waitUntilAlive } from '../automatic-takeover-app.ts';
+import { waitForPeer } from '../peer-settings.ts';
 import { covey, eventually, must, NODES, runOn } from '../support.ts';
 import { clearWriteLogs, loggingCommand, WRITE_LOG_DIR } from '../write-log.ts';
 import { createLaptop, type Laptop, removeApp } from './laptop.ts';
@@ -58,7 +59,7 @@ export function useSlowBuildApp(): void {
   afterAll(async () => {
     await finishBuild();
     for (const node of NODES) await lab.heal(node);
-    await Promise.all(NODES.map(waitUntilHealthy));
+    await Promise.all(NODES.map(waitForPeer));
     await Promise.all(NODES.map((node) => waitUntilAlive(THIRD, node)));
     await removeApp(APP);
     await clearWriteLogs();

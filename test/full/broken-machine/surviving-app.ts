@@ -1,6 +1,6 @@
 // Miniflux with PostgreSQL and automatic failover. It alternates between node1 and node2.
 import { beforeAll, expect, onTestFinished } from 'vitest';
-import { waitUntilHealthy } from '../../e2e/automatic-takeover-app.ts';
+import { waitForPeer } from '../../e2e/peer-settings.ts';
 import { eventually, must, type NodeName } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
 import { type Browser, bodyOf, browser } from '../../real-apps/browser.ts';
@@ -41,7 +41,7 @@ async function protect(): Promise<{ master: NodeName; slave: NodeName }> {
 function repairAfterTest(node: NodeName): void {
   onTestFinished(async () => {
     await faults.repairMachine(node);
-    await waitUntilHealthy(node);
+    await waitForPeer(node);
     if ((await recordOf(APP))?.master === node) return;
     await eventually(
       () => must(node, 'ls', '/var/lib/buttervolume/volumes'),
@@ -82,7 +82,7 @@ export function useSurvivingApp() {
     repairAfterTest(master);
     const before = await reader.containers();
     await fault(master);
-    await waitUntilHealthy(master);
+    await waitForPeer(master);
     await waitUntilServed();
     expect(await reader.containers()).toEqual(before);
     expect(await recordOf(APP)).toMatchObject({ master });
@@ -93,7 +93,7 @@ export function useSurvivingApp() {
     expectNoRestart((master) =>
       reader.expectNoFailedRequest(title, async () => {
         await fault(master);
-        await waitUntilHealthy(master);
+        await waitForPeer(master);
       }),
     );
 

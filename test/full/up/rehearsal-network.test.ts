@@ -3,7 +3,7 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { images, names } from '../../../lab/settings.ts';
 import { projectOf } from '../../../src/app/identity.ts';
-import { waitUntilHealthy } from '../../e2e/automatic-takeover-app.ts';
+import { waitForPeer } from '../../e2e/peer-settings.ts';
 import { eventually, must } from '../../e2e/support.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
@@ -93,7 +93,7 @@ it('a kept rehearsal reaches the same hosts, also after a reboot of its node', a
 
   onTestFinished(async () => {
     await lab.start('node2');
-    await waitUntilHealthy('node2');
+    await waitForPeer('node2');
   }, 240_000);
   await lab.kill('node2');
   await lab.start('node2');

@@ -3,8 +3,8 @@
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { waitUntilHealthy } from '../../e2e/automatic-takeover-app.ts';
 import { readLog } from '../../e2e/container-log.ts';
+import { waitForPeer } from '../../e2e/peer-settings.ts';
 import { covey, eventually, must, NODES, record } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { ON_NODES } from './use-project.ts';
@@ -47,7 +47,7 @@ async function expectRows(rows: string): Promise<void> {
 
 async function bootNode2(): Promise<void> {
   await lab.start('node2');
-  await waitUntilHealthy('node2');
+  await waitForPeer('node2');
 }
 
 async function removeAll(): Promise<void> {
