@@ -54,19 +54,29 @@ export async function* streamLogLines(
 ): AsyncGenerator<LogLine, void> {
   const read = (changes: Partial<LogOptions>) =>
     streamUntilDamage(docker, socket, id, { ...options, ...changes });
+  // Damage before `since` can also end a followed log, so its probes cover those lines too.
+  const since = options.follow ? undefined : options.since;
   async function newestTimeIn(tail: number): Promise<string> {
     let newest = '';
-    for await (const { time } of read({ tail, follow: false })) if (time > newest) newest = time;
+    for await (const { time } of read({ tail, since, follow: false })) if (time > newest) newest = time;
     return newest;
   }
-  const end = options.tail > 1 ? await newestTimeIn(1) : '';
+  if (options.tail <= 1) return yield* read({});
+  const end = await newestTimeIn(1);
   let time = '';
-  for await (const line of read({})) {
+  // A followed log is checked first, because Docker may skip from the damage to the new lines.
+  if (options.follow) {
+    time = await newestTimeIn(options.tail);
+    const isLastLineDamaged = end === '' && time !== '' && (await newestTimeIn(1)) === '';
+    if (time >= end && !isLastLineDamaged) return yield* read({});
+  }
+  for await (const line of read({ follow: false })) {
     if (line.time > time) time = line.time;
     yield line;
   }
-  if (time >= end) return;
-  const tail = await findReadableTail(options.tail, async (lines) => (await newestTimeIn(lines)) >= end);
+  if (time >= end && !options.follow) return;
+  const canRead = async (lines: number) => end !== '' && (await newestTimeIn(lines)) >= end;
+  const tail = await findReadableTail(options.tail, canRead);
   yield { stream: 'stderr', time: time || end, line: Buffer.from(DAMAGE_NOTICE), partial: false };
   yield* read({ tail });
 }
