@@ -98,7 +98,8 @@ sub visit {
     $bucket->{digest} ^= md5 pack '(N/a)*', $path, $mode, $user, $group, @details, attributes $path;
     $bucket->{count}++;
     $files++ if !S_ISDIR($mode);
-    $allocated += 512 * $rest[-1];
+    # The hard links of a file share its blocks.
+    $allocated += int(512 * $rest[-1] / ($links || 1));
   }
   return if !S_ISDIR($mode);
   # `btrfs receive` creates each file in the root directory, where it inherits that directory's default ACL.

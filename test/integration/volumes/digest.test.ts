@@ -50,6 +50,15 @@ it('finds no difference in the ACLs that files inherit while they are received',
   expect(await difference('third', 'received/third')).toBeUndefined();
 });
 
+it('counts the size of a file with several hard links once', async () => {
+  await shell(`btrfs subvolume create linked; cd linked; head -c 1M /dev/urandom > 0
+    for name in 1 2 3; do ln 0 $name; done`);
+  expect(await digestSnapshot(join(directory, 'linked'), { signal })).toMatchObject({
+    files: 4,
+    bytes: 1024 * 1024,
+  });
+});
+
 let copies = 0;
 
 it.each([
