@@ -163,6 +163,11 @@ describe('without git', () => {
     await must('node2', 'sync');
   });
 
+  it('an app rolls back to a commit that only its replica has', async () => {
+    await must('node1', 'covey', 'rollback', one.name, '--code-only', '--yes', '--wait');
+    await expectReleases('older', 'two');
+  });
+
   it('a dead node cannot become the master, and an app rolls back without its dead replica', async () => {
     await switchOff('node2');
     const refused = await covey(
@@ -178,7 +183,7 @@ describe('without git', () => {
     expect(refused.stderr).toContain('Cannot use node2 as the master: Consul reports the node as "failed"');
     expect(refused.exitCode).not.toBe(0);
     await must('node1', 'covey', 'rollback', one.name, '--code-only', '--yes', '--wait');
-    expect(await servedRelease('node1', HOSTS.one)).toBe('older');
+    expect(await servedRelease('node1', HOSTS.one)).toBe('newer');
   });
 
   it('the replica fetches the release that it missed when it returns', async () => {
@@ -203,7 +208,7 @@ describe('without git', () => {
     expect(status).toContain(`covey failover now ${name}`);
     expect(await must('node1', 'covey', 'app', 'list')).toMatch(/^outages-one\S* .* down /m);
     await must('node1', 'covey', 'failover', 'now', name, '--yes', '--wait');
-    expect(await servedRelease('node1', HOSTS.one)).toBe('older');
+    expect(await servedRelease('node1', HOSTS.one)).toBe('newer');
     expect([await notes(), await imageOn('node2')]).toEqual(['text=kept\n', image]);
   });
 });
