@@ -100,7 +100,8 @@ export function gitApp(format: number, cleanup: AsyncDisposableStack): StoredApp
     it("authenticates a user's token, also after the user is restored from the backup of Consul", async () => {
       expect(await whoIs(token)).toMatch(/anna.*viewer/s);
       await must('node2', 'covey', 'user', 'remove', 'anna');
-      await must('node2', 'covey', 'backup', 'restore', '--consul', '--yes');
+      // A removed user still has an entry.
+      await must('node2', 'covey', 'backup', 'restore', '--consul', '--overwrite', '--yes');
       await expect.poll(() => whoIs(token), WAIT).toMatch(/anna.*viewer/s);
     });
   }
