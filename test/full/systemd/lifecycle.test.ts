@@ -130,6 +130,10 @@ describe('changes of the nodes', () => {
       await shell(server, "sed -i '/^CONSUL=/d' /etc/covey/node.env; /opt/covey/node/install.sh --start");
     // The installer restarts the peers, and `covey node doctor` prints no JSON until one is ready.
     await expect.poll(accessStates, WAIT).toEqual(['warning', 'warning']);
+    // That check needs no leader, but `cluster secure` refuses to start without one.
+    const consulErrors = async () =>
+      (await findings()).filter(({ check, state }) => check.startsWith('consul') && state === 'error');
+    await expect.poll(consulErrors, WAIT).toEqual([]);
     await underLoad(() => must(['cluster', 'secure', 'admin@server1', 'root@server2']));
     expect(await accessStates()).toEqual(['ok', 'ok']);
   });

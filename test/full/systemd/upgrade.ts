@@ -86,6 +86,8 @@ export function testUpgrade(): void {
   });
 
   it('`cluster upgrade` resumes after the CLI is killed, without a failed request or a failover', async () => {
+    // The nodes' reports lag behind the deploy, and the upgrade refuses to start on a problem.
+    await expectHealthy();
     await underLoad(async () => {
       await killAtOutput(UPGRADE, "[server2]   Starting the node's services");
       expect(await must(UPGRADE)).not.toContain('[server1]');
