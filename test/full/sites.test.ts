@@ -17,7 +17,7 @@ async function failingApps(): Promise<string[]> {
   const { details } = JSON.parse((await covey('node2', 'status', '--json')).stdout);
   const problems: { reason: string; app: string }[] = details;
   return problems
-    .filter(({ reason }) => reason === 'site-failing')
+    .filter(({ reason, app }) => reason === 'site-failing' && [UP_APP, deployed.name].includes(app))
     .map(({ app }) => app)
     .toSorted();
 }

@@ -77,6 +77,8 @@ it('if the serving node is lost, the site continues on another node, and a direc
   const ui = await openWebUi(browser, `https://${await lab.address('node1')}:7700`);
   await ui.signIn(key);
   const lostNode = '.node-card[aria-label=node1] .badge[data-tone=bad]';
+  // The power cut must not damage the site's new image and its build cache.
+  await must('node1', 'sync');
   await lab.kill('node1');
   try {
     await ui.waitForText('open the web UI on another node');

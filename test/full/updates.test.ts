@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { AppImage__Output as AppImage } from '../../src/generated/covey/v1/AppImage.ts';
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
+import { waitForPeer } from '../e2e/peer-settings.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
 import {
   covey,
@@ -126,6 +127,9 @@ async function createApp(name: string, otherServices = {}): Promise<void> {
 }
 
 beforeAll(async () => {
+  // The peer caches a registry's digests for four hours, so it may have those of an earlier run.
+  await must('node1', 'docker', 'restart', 'covey-peer');
+  await waitForPeer('node1');
   laptop = cleanup.adopt(await createLaptop(), ({ remove }) => remove());
   await startRegistry('node1');
   cleanup.defer(() => stopRegistry('node1'));

@@ -59,8 +59,6 @@ beforeAll(async () => {
   await changePeerSettings(() => ({
     acme: { ca: ca.directory, caRoot: CA_ROOT, nameServers: [dns.server] },
   }));
-  // The root and the settings must survive the power cut of the last test.
-  await must('node3', 'sync');
   await dns.update(`update add *.apps.covey.test. 5 A ${await lab.address('node1')}`);
   app = await publish('wildcard-certificates', { compose: siteFile(`*.${DOMAIN}`) });
   cleanup.defer(() => dropSnapshots(app));
@@ -192,6 +190,8 @@ it('after a failover, the replica serves its copy without a new order', async ()
     await lab.start('node3');
     await waitForPeer('node3');
   });
+  // The power cut must not damage the build cache, which later test files use.
+  await must('node3', 'sync');
   await lab.kill('node3');
   await eventually(
     () => must('node2', 'consul', 'members'),

@@ -58,7 +58,7 @@ async function commit(files: Record<string, string>, text: string): Promise<void
 const push = () => git('push', '--quiet', url, 'master');
 const release = async () => (await requestVia('node3', { host: SHOP, path: '/release' })).body;
 const forgeCommand = (...args: string[]) =>
-  must('node3', 'covey', 'exec', forge.name, '--service', 'git', '--', 'forge', ...args);
+  must('node3', 'covey', 'exec', forge.name, 'git', '--', 'forge', ...args);
 
 /** Appends lines to a file on a node, and restores the file when the tests have finished. */
 async function appendUntilEnd(node: string, path: string, lines: string): Promise<void> {

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ensureNetwork } from '../../../lab/containers.ts';
 import * as lab from '../../../lab/lab.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { covey, eventually, must, NODES, requestVia, runOn } from '../../e2e/support.ts';
 import { removeApp } from '../../e2e/up/laptop.ts';
 import { browser } from '../../real-apps/browser.ts';
@@ -14,6 +15,7 @@ const CLOSED_PORT_RULES = ['80', '443'].map((port) => [
   ...['-j', 'REJECT', '--reject-with', 'tcp-reset'],
 ]);
 
+const startedAt = new Date().toISOString();
 const press = useDeployment('wordpress', 'press');
 const addresses = new Map<string, string>();
 let edge: Edge;
@@ -71,7 +73,7 @@ it('serves WordPress with https:// URLs through every connector, and redirects p
 });
 
 it("logs the client's address instead of the connector's", async () => {
-  const log = await must('node1', 'sh', '-c', 'docker logs --tail 200 covey-caddy 2>&1');
+  const log = await readLog('node1', { container: 'covey-caddy', since: startedAt });
   expect(edge.clientAddress()).not.toBe('127.0.0.1');
   expect(log).toContain(`"client_ip":"${edge.clientAddress()}"`);
 });
