@@ -4,8 +4,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { waitUntilAlive } from '../e2e/automatic-takeover-app.ts';
 import { readLog } from '../e2e/container-log.ts';
+import { waitUntilIdle } from '../e2e/moves.ts';
 import { covey, eventually, must, type NodeName, record, runOn } from '../e2e/support.ts';
 import { fetchPage } from '../e2e/up/laptop.ts';
 import { browser } from '../real-apps/browser.ts';
@@ -38,7 +38,7 @@ const waitUntilProtected = () =>
 async function killAgents(nodes: readonly NodeName[]): Promise<() => Promise<void>> {
   const start = async () => {
     for (const node of nodes) await must(node, 'docker', 'start', 'covey-consul');
-    for (const node of nodes) await waitUntilAlive('node3', node);
+    await waitUntilIdle([{ name: APP }]);
   };
   onTestFinished(start);
   for (const node of nodes) await must(node, 'docker', 'kill', 'covey-consul');
