@@ -11,6 +11,7 @@ import {
   covey,
   deploy,
   destroy,
+  dropSnapshots,
   eventually,
   must,
   NODES,
@@ -111,8 +112,10 @@ afterAll(async () => {
   await traffic?.end();
   // Remove the fourth machine even after a failure, because other test files expect three.
   try {
-    await destroy(app.http);
-    await destroy(uninvolvedApp.http);
+    for (const each of [app, uninvolvedApp]) {
+      await destroy(each.http);
+      await dropSnapshots(each);
+    }
   } finally {
     if ((await lab.machineNames()).includes(NEW_NODE)) await lab.remove(NEW_NODE, options);
   }
@@ -167,7 +170,9 @@ describe('a fourth machine', () => {
 
   it('rejoins with a join bundle', async () => {
     await must(NEW_NODE, 'docker', 'compose', '--project-directory', '/opt/covey', 'down');
-    await must(NEW_NODE, 'sh', '-c', 'rm -r /etc/covey/tls /etc/covey/node.env /etc/covey/consul');
+    await must(NEW_NODE, 'rm', '-r', '/etc/covey/tls', '/etc/covey/node.env');
+    // On a lab machine, the directory `cluster` is a mount point, so it can only be emptied.
+    await must(NEW_NODE, 'sh', '-c', 'cd /etc/covey/consul && find . -mindepth 1 ! -path ./cluster -delete');
     await runOn(NEW_NODE, ['sh', '-c', 'umask 77; cat > /root/node4.join'], {
       input: await createJoinBundle(),
     });
