@@ -6,7 +6,16 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { removeMachines } from '../../lab/releases.ts';
 import { identify } from '../../src/app/identity.ts';
-import { deploy, destroy, must, NODES, type PublishedApp, requestVia, runOn } from '../e2e/support.ts';
+import {
+  deploy,
+  destroy,
+  dropSnapshots,
+  must,
+  NODES,
+  type PublishedApp,
+  requestVia,
+  runOn,
+} from '../e2e/support.ts';
 import { copyExampleWithCaddyfile } from '../support/caddyfile-examples.ts';
 import { type S3, startS3 } from '../support/s3.ts';
 
@@ -34,6 +43,7 @@ beforeAll(async () => {
   app = { ...identify(published.http, 'master'), ...published };
   const clean = async () => {
     await destroy(app.http);
+    await dropSnapshots(app);
     for (const key of ['covey/backup', 'covey/users/fire-'])
       await must('node1', 'consul', 'kv', 'delete', '-recurse', key);
   };
