@@ -1,10 +1,11 @@
 // Every fault of the conversion from PostgreSQL 15 to 17: `npm run test:faults -- --of conversion`.
 // The tests run in order, on one app.
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { namedAppSource } from '../../../src/app/identity.ts';
+import { disarm } from '../../e2e/fault-injection.ts';
 import { waitForPeer } from '../../e2e/peer-settings.ts';
-import { destroy, must } from '../../e2e/support.ts';
+import { destroy, must, NODES } from '../../e2e/support.ts';
 import { GATEWAY, PASSWORD } from '../../real-apps/client.ts';
 import {
   BALLAST_ROWS,
@@ -110,6 +111,9 @@ it('a preview converts its copy of the data, and leaves the old version serving'
 });
 
 describe('a power cut', () => {
+  // A cut can undo the rename with which a peer has consumed its fault point, which arms the point again.
+  beforeEach(() => Promise.all(NODES.map(disarm)));
+
   async function boot(...nodes: string[]): Promise<void> {
     await Promise.all(nodes.map((node) => lab.start(node)));
     await Promise.all(nodes.map(waitForPeer));
@@ -138,14 +142,18 @@ describe('a power cut', () => {
   });
 
   it('of the replica does not stop the conversion, and the replica catches up', async () => {
+    // Otherwise, another node would get the replica before this one has returned.
+    await reader.covey('failover', 'on', NAME, '--no-rebuild', '--wait');
     const { slave, point, command } = await pauseAt(reader, 'convert:indexes', 'up');
     onTestFinished(() => boot(slave), 240_000);
     await lab.kill(slave);
     await point.release();
     const { exitCode, all } = await command;
     expect(exitCode, all).toBe(0);
-    await expectServing(reader, 17);
+    await reader.traffic.write();
+    // The journal stays until the replica's node has run its cleanup.
     await boot(slave);
+    await expectServing(reader, 17);
     await waitForReplica();
     expect(await versionOfReplica()).toBe('17');
   });
