@@ -72,7 +72,8 @@ export async function upFaultApp(name: string): Promise<FaultApp> {
     app: { ...published, name, project: projectOf(name) },
     host,
     containers: 2,
-    move: ({ next }) => ['move', name, '--to', next, '--same-commit'],
+    // A long fault lets covey rebuild the replica on the third node, where a move would leave it.
+    move: ({ next, old }) => ['move', name, '--to', next, '--replica', old, '--same-commit'],
     remove: () => removeApp(name),
   };
 }
