@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type ContainerStart, recordContainerStarts } from '../../../lab/container-starts.ts';
 import { STATE_DIR } from '../../../lab/identity.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { disarm } from '../../e2e/fault-injection.ts';
 import { doneSince } from '../../e2e/fleet.ts';
 import { configureSftpStore } from '../../e2e/sftp-store.ts';
@@ -211,9 +212,11 @@ async function measure(cell: Cell, placement: Placement): Promise<AppResult[]> {
 }
 
 async function saveLogs(cell: Cell, since: Date, evidence: readonly string[]): Promise<void> {
-  const script = `docker logs --since "$1" covey-peer 2>&1; tail -n 20 /var/log/covey-watchdog.log`;
-  const readLogs = async (node: string) =>
-    `== ${node}\n${(await runOn(node, ['sh', '-c', script, 'sh', since.toISOString()])).stdout}`;
+  const readLogs = async (node: string) => {
+    const peer = await readLog(node, { since: since.toISOString() }).catch(String);
+    const watchdog = await runOn(node, ['tail', '-n', '20', '/var/log/covey-watchdog.log']);
+    return `== ${node}\n${peer}${watchdog.stdout}`;
+  };
   const sections = [...evidence, ...(await Promise.all(NODES.map(readLogs)))];
   await writeFile(join(RESULTS_DIR, `${cell.name.replaceAll(' ', '-')}.log`), sections.join('\n\n'));
 }

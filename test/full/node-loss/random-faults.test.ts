@@ -102,7 +102,7 @@ afterAll(async () => {
 
 /** Returns the status during the fault and all logs, by file name. Undoes the fault in between. */
 async function collectEvidence(): Promise<Map<string, string>> {
-  const script = 'timeout 20 covey status --all; timeout 20 covey history --limit 60';
+  const script = 'timeout 20 covey status --all; timeout 20 covey app history --limit 60';
   const { stdout, stderr } = await runOn(cluster?.liveNodes()[0] ?? 'node1', ['sh', '-c', script]);
   // A machine must be running for its logs, and a read-only store could not be deleted.
   for (const repair of await Promise.allSettled(FIVE_NODES.map(repairMachine)))
