@@ -263,8 +263,9 @@ export async function movingApp({ app, host, containers, move, remove }: FaultAp
       const blob = `${STORE}/volumes/${app.project}_data/blob`;
       await must(roles.old, 'dd', 'if=/dev/urandom', `of=${blob}`, 'bs=1M', 'count=8', 'status=none');
       await runWithFault(move(roles), step, fault);
-      // An app from `covey up` rejects a move to the node on which it runs.
-      const isMoved = containers > 1 && (await record(app.name))?.master === roles.next;
+      // An app from `covey up` rejects a move that changes nothing. covey may have replaced its slave.
+      const current = await record(app.name);
+      const isMoved = containers > 1 && current?.master === roles.next && current.slave === roles.old;
       if (!isMoved) await must(roles.third, 'covey', ...move(roles), '--wait');
       expect(await record(app.name)).toMatchObject({ master: roles.next, slave: roles.old });
       master = roles.next;
