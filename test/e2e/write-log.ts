@@ -1,10 +1,10 @@
 import { must, NODES, type NodeName } from './support.ts';
 
 /**
- * The directory on each machine in which the app's writer container logs its writes. It is outside
- * the volume store, so a failover does not change it.
+ * The directory on each machine in which the app's writer container logs its writes. Neither a
+ * failover nor a power cut changes it, because it is outside the volume store and the system disk.
  */
-export const WRITE_LOG_DIR = '/srv/covey-writes';
+export const WRITE_LOG_DIR = '/opt/covey-writes';
 
 /** Longer than the time between two writes, even on a busy machine. */
 const MAX_GAP_MS = 1_000;

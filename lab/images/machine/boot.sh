@@ -18,6 +18,8 @@ mount_system_disk "$system_disk" discard,nobarrier \
   /var/lib/docker /var/lib/covey /deploy /srv /etc/covey/consul/cluster
 # The installer restricts these directories only if it creates them.
 chmod 700 /var/lib/covey /deploy
+# A power cut can arm a fault point again that the peer has already passed.
+rm -rf /var/lib/covey/faults
 # The volume store is a sparse file, because all lab machines share the developer's disk.
 if [ ! -e "$store" ]; then
   truncate -s 50G "$store.new"
