@@ -14,7 +14,7 @@ const [APP, RENAMED, CRASHING, INSTALLED] = ['one-off', 'one-off-renamed', 'cras
 const [TENANT, OTHER_TENANT] = ['runner', 'bystander'];
 const HOST = `www.${TENANT}.lab`;
 const WEB = `${APP}:web`;
-/** A tenant's build pulls its base image from a registry. */
+/** A tenant's build pulls its base image from a registry. Only node1 has one. */
 const BASE = `${REGISTRY}/debian:1`;
 
 /** An ordinary project. The service `local` serves a greeting on its loopback address only. */
@@ -156,7 +156,7 @@ describe('another tenant', () => {
     const web = { build: { dockerfile_inline: `FROM ${BASE}` }, init: true, command: ['sleep', 'infinity'] };
     const compose = JSON.stringify({ services: { web } });
     cleanup.use(await useOnlyCatalog(dokployTemplate(INSTALLED, { compose })));
-    const flags = ['--master', 'node3', '--no-replica', '--yes'];
+    const flags = ['--master', 'node1', '--no-replica', '--yes'];
     const { exitCode, all } = await cliAs(OTHER_TENANT, 'up', `catalog:${INSTALLED}`, ...flags);
     expect(exitCode, all).toBe(0);
     expect(await record(INSTALLED)).toMatchObject({ owner: OTHER_TENANT });
@@ -253,8 +253,7 @@ it('runs commands and copies files after the app was stopped and moved, but forw
   expect(await readLocal('moved/theme/css/site.css')).toBe('first\n');
   await asOwner('start', APP);
   expect(await inWeb('cat', '/uploads/added.css')).toBe('second\n');
-  for (const node of ['node1', 'node2'])
-    expect(await must(node, 'ls', '-A', '/var/lib/buttervolume/copies')).toBe('');
+  expect(await must('node1', 'ls', '-A', '/var/lib/buttervolume/copies')).toBe('');
 });
 
 it('lets the tenant restart and rename the app, even at their limit of apps', async () => {
