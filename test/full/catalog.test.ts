@@ -46,6 +46,8 @@ beforeAll(async () => {
   cleanup.defer(removeAll);
   cleanup.use(await useOnlyCatalog({ ...readerTemplate(), ...OTHERS }));
   laptop = cleanup.adopt(await createLaptop(), ({ remove }) => remove());
+  // The gallery shows the node's cached listing, which may be that of another test file.
+  await covey('catalog', 'search');
   // Nodes reject browsers until the cluster has a token.
   const token = await createUserToken('gallery-admin', '--role', 'admin');
   await eventually(
