@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { waitForPeer } from '../../e2e/peer-settings.ts';
+import { resourcesOn } from '../../e2e/placement.ts';
 import {
   composeFile,
   covey,
@@ -121,7 +122,15 @@ describe('a stopped app whose master loses power', () => {
   beforeAll(async () => {
     await cli('stop', app.name);
   });
-  afterAll(bootNode2);
+  afterAll(async () => {
+    await bootNode2();
+    // The old master may save its volume as a snapshot, which the cleanup has to delete too.
+    await eventually(
+      () => resourcesOn(app, 'node2'),
+      ({ volumes }) => volumes === 0,
+      90_000,
+    );
+  });
 
   it('stays stopped after the boot, and a one-off command still gets its secrets', async () => {
     await lab.kill('node2');
