@@ -140,7 +140,8 @@ it("a service can call its sibling's site in an automatic failover, also after o
   const healthy = await arm('node1', 'end:health@node1', 'wait');
   await kill('node2');
   await healthy.reached();
-  const held = site.visit('node1', '/');
+  // After the undo, node1 tries for up to 18 s to forward the request to the dead master.
+  const held = site.visit('node1', '/', { signal: AbortSignal.timeout(40_000) });
   await healthy.release();
   await commit.reached();
   expect((await held).status).toBe(503);
