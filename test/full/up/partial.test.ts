@@ -1,6 +1,6 @@
 // The tests run in order, on one app.
 
-import { beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { copyImageToMachines } from '../../../lab/lab.ts';
 import { must, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
@@ -11,6 +11,11 @@ import { ON_NODES, useProject } from './use-project.ts';
 const APP = 'partial';
 const HOST = 'partial.apps.lab';
 const [FAILED, INVALID] = [2, 65];
+
+// covey saves the file that a test edits in the release, and status would list it from then on.
+afterAll(async () => {
+  await must('node1', 'sh', '-c', `rm -rf /deploy/.written/${APP}-*`);
+});
 const { covey, attempt, write } = useProject(APP);
 let ca: string;
 const confirmed: string[] = [];
