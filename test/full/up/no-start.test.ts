@@ -28,6 +28,7 @@ const COMPOSE = `services:
     volumes: ["own:/own"]
 volumes:
   own:
+    labels: {covey.replicate: 5s} # The shortest interval applies to all volumes.
 secrets:
   key: {external: true}
 `;
