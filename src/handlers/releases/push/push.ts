@@ -202,7 +202,10 @@ function assertDeploysItsBranch(app: string, { settings }: AppRecord): void {
   });
 }
 
-/** Checks the tenant's app limit. A branch that is pushed but not deployed counts as an app. */
+/** A tenant at their limit needs spare names after a failed first deploy, or after a destroy. */
+const SPARE_PUSHED_NAMES = 3;
+
+/** Checks the tenant's app limit, which also bounds the pushed commits that belong to no app. */
 async function assertAppLimit(
   kv: Kv,
   tenant: Tenant,
@@ -211,19 +214,22 @@ async function assertAppLimit(
 ): Promise<void> {
   const names = new Set(records.readable.map(({ name }) => name));
   const own = records.readable.filter(({ record }) => record.owner === tenant.name);
-  const others = (await kv.list(PUSHED_PREFIX, { signal, consistent: true })).filter(({ key }) => {
-    const name = appOfPushedName(key.slice(PUSHED_PREFIX.length));
-    return name !== app && !names.has(name);
-  });
+  const others = (await kv.list(PUSHED_PREFIX, { signal, consistent: true }))
+    .map(({ key }) => appOfPushedName(key.slice(PUSHED_PREFIX.length)))
+    .filter((name) => name !== app && !names.has(name));
   const formerOwners = await Promise.all(
-    others.map(({ key }) => {
-      const { key: ownerKey } = formerOwnerWrite(appOfPushedName(key.slice(PUSHED_PREFIX.length)));
-      return kv.get(ownerKey, { signal });
-    }),
+    others.map((name) => kv.get(formerOwnerWrite(name).key, { signal })),
   );
-  assertBelowAppLimit(
-    tenant,
-    own.length + formerOwners.filter((entry) => entry?.value === tenant.name).length,
+  const undeployed = others.filter((_, index) => formerOwners[index]?.value === tenant.name);
+  assertBelowAppLimit(tenant, own.length);
+  if (own.length + undeployed.length < (tenant.limits.apps ?? Number.POSITIVE_INFINITY) + SPARE_PUSHED_NAMES)
+    return;
+  throw new CoveyError(
+    'denied',
+    `${tenant.name} has sent files for too many apps that are not deployed: ${undeployed.join(', ')}.`,
+    {
+      hint: 'Use one of those names, or wait until the files are deleted, one day after they were sent.',
+    },
   );
 }
 

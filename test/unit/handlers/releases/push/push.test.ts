@@ -123,7 +123,7 @@ it('fails with `locked` if another push finishes first', async () => {
   expect(parsePushed(APP, kv.entries.get(`covey/pushed/${APP}`)?.value ?? '')).toEqual(before);
 });
 
-it('a tenant owns a pushed branch, which counts toward their app limit', async () => {
+it('a tenant owns a pushed branch, and may have three more of them than their app limit', async () => {
   const tenant = (name: string): Caller => {
     const limits = { repositories: ['**'], domains: [], nodes: [], apps: 1 };
     return { name, role: 'tenant', tenant: { name, limits } as Tenant };
@@ -132,8 +132,9 @@ it('a tenant owns a pushed branch, which counts toward their app limit', async (
   await send({}, tenant('anna'));
   expect(kv.entries.get(`covey/left/${project}`)?.value).toBe('anna');
   await send({}, tenant('anna'));
+  for (const name of ['second', 'third', 'fourth']) await send({ repo: `covey:${name}` }, tenant('anna'));
   await expect(send({ repo: 'covey:other' }, tenant('anna'))).rejects.toThrow(
-    'anna has reached the app limit: 1 of 1 in use.',
+    /anna has sent files for too many apps that are not deployed: .*second/,
   );
   await send({ repo: 'covey:other' }, tenant('ben'));
 });
