@@ -22,6 +22,8 @@ const CONTAINER_LIST_DELAY_MS = 2_000;
 /** The addresses that Docker assigns to containers by default, and other private ones. */
 const PRIVATE_ADDRESS = /^(10|172\.(1[6-9]|2\d|3[01])|192\.168|100)\./;
 
+type ContainerFilter = (container: Container) => boolean;
+
 export interface StartupCallDeps {
   view(): ClusterView | undefined;
   containers(): readonly Container[];
@@ -41,12 +43,19 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
   const readSockets = sharedReader(`${tables}/tcp`);
   const readTranslations = sharedReader(`${tables}/nf_conntrack`);
 
-  function managedProject(id: string): string | undefined {
+  /** Returns a test for the containers of the held app, or undefined if it has no settings. */
+  function containerFilterOf(id: string): ContainerFilter | undefined {
     const current = view();
     const name = [...(current?.holds?.keys() ?? [])].find((each) => holdId(each) === id);
     if (current === undefined || name === undefined) return undefined;
-    const record = recordOf(current, name) ?? recordOf(withNextSites(current), name);
-    return record && appModelOf(record).managesTraffic ? projectOf(name) : undefined;
+    const next = recordOf(withNextSites(current), name);
+    const record = recordOf(current, name) ?? next;
+    if (record === undefined || !appModelOf(record).managesTraffic) return undefined;
+    // In a rename, the hold has the old name, and the next containers have the new name's project.
+    const nextNames = Object.values(next?.ct ?? {});
+    return ({ project }) =>
+      project === projectOf(name) ||
+      containers().some((each) => nextNames.includes(each.name) && each.project === project);
   }
 
   /**
@@ -59,7 +68,7 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
     return hasConnectionFrom(await readSockets(), client) ? client.address : null;
   }
 
-  async function findCaller({ id, client }: HeldRequest, project: string, signal: AbortSignal) {
+  async function findCaller({ id, client }: HeldRequest, isOfApp: ContainerFilter, signal: AbortSignal) {
     const endpoint = parseEndpoint(client);
     if (endpoint === undefined) return undefined;
     const isFromNode = Object.values(networkInterfaces())
@@ -70,7 +79,7 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
     /** Returns null if the request does not come from a container. */
     const find = async (): Promise<Container | null | undefined> => {
       const since = heldSince(id) ?? Number.POSITIVE_INFINITY;
-      const started = containers().filter((each) => each.project === project && +each.startedAt >= since);
+      const started = containers().filter((each) => +each.startedAt >= since && isOfApp(each));
       const at = (address: string) =>
         started.find(({ networks }) => Object.values(networks).includes(address));
       if (isFromNode ? started.length > 0 : at(endpoint.address))
@@ -99,8 +108,8 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
   }
 
   return async (request, signal) => {
-    const project = managedProject(request.id);
-    const caller = project === undefined ? undefined : await findCaller(request, project, signal);
+    const isOfApp = containerFilterOf(request.id);
+    const caller = isOfApp && (await findCaller(request, isOfApp, signal));
     if (caller) await awaitUpstream(request.upstream, caller, signal);
     return caller !== undefined && !signal.aborted;
   };

@@ -10,7 +10,7 @@ import { failoverProblems, restoreNode } from '../../real-apps/life-cycle.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
-const APP = 'siblings';
+const [APP, RENAMED] = ['siblings', 'renamed-siblings'];
 const [HOST, AUTH_HOST] = ['siblings.apps.lab', 'auth.siblings.apps.lab'];
 const DOMAINS = ['--domain', `${HOST}=web:8080`, '--domain', `${AUTH_HOST}=auth:8080`];
 const UP = ['up', ...DOMAINS, ...ON_NODES];
@@ -107,6 +107,12 @@ it('a service can call a sibling that keeps running', () => expectQuickCutover('
 
 it("a service can call its sibling's site through the old master during a move", () =>
   expectQuickCutover('move', APP, '--to', 'node2', '--replica', 'node1'));
+
+it("a service can call its sibling's site during a rename, which fails no request", async () => {
+  await expectQuickCutover('app', 'rename', APP, RENAMED);
+  expect((await site.ask('node3', '/')).body).toBe('issuer 2');
+  await expectQuickCutover('app', 'rename', RENAMED, APP);
+});
 
 it('a start that fails after a call to a sibling shows the maintenance page again', async () => {
   await covey('stop', APP);

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
-import { recordOf, viewOf } from '../../../src/cluster/view.ts';
+import { recordedAppsIn, recordOf, viewOf } from '../../../src/cluster/view.ts';
 import { withNextSites } from '../../../src/proxy/cutover/next-sites.ts';
+import { withHoldsOfRenamedApps } from '../../../src/proxy/cutover/renamed-apps.ts';
 
 const record = (master: string, domain: string, haproxy = {}) =>
   JSON.stringify({ repo_url: 'r', branch: 'b', master, domains: [domain], haproxy });
@@ -38,4 +39,25 @@ it('routes the record after a commit or an undo, and if the next one is unreadab
   ])
     expect(found?.domains).toEqual(['old.test']);
   expect(routed('returned')).toBeUndefined();
+});
+
+it.each([
+  ['before the destroyed marker and the end of the hold', 'held', ['shop', 'store'], 'o'],
+  ['before the destroyed marker', 'open', ['shop', 'store'], 'o'],
+  ['with the destroyed marker', 'open', ['store'], 'o'],
+  ['and was deployed again', 'open', ['store'], 'later'],
+] as const)('routes a site only once if the renamed record has arrived %s', (_, state, names, deployId) => {
+  const shop = { ...JSON.parse(record('n1', 'shop.test')), deploy_id: 'first' };
+  const formerNames = [{ name: 'shop', until: 1 }];
+  const next = { ...shop, deploy_id: 'o', previous_deploy_id: 'first', former_names: formerNames };
+  const records = { shop, store: { ...next, deploy_id: deployId } };
+  const hold = formatHold({ node: 'n1', from: 'n1', operation: 'o', state, next: JSON.stringify(next) });
+  const view = viewOf({
+    apps: names.map((name) => ({ key: `app/${name}`, value: JSON.stringify(records[name]), modifyIndex: 3 })),
+    holds: [{ key: 'covey/hold/shop', value: hold, modifyIndex: 5 }],
+    maintenance: [],
+    members: [],
+  });
+  const apps = recordedAppsIn(withHoldsOfRenamedApps(withNextSites(view)));
+  expect(apps.filter((app) => app.record.domains.length > 0).map(({ name }) => name)).toEqual(['store']);
 });

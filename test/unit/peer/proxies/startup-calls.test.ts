@@ -28,12 +28,14 @@ const container = (service: string, address: string, startedAt: number, app = 's
 /** The local connections come from port 40000 of 172.18.0.2, 172.18.0.3 and 172.18.0.4. */
 const SOCKETS = [2, 3, 4].map((last) => ` 0: 0100000A:01BB 0${last}0012AC:9C40 01 0:0 \n`).join('');
 
-async function setUp({ settings = {} }: { settings?: object | null } = {}) {
+async function setUp({ settings = {}, next }: { settings?: object | null; next?: object } = {}) {
   const tables = await mkdtemp(join(tmpdir(), 'covey-tables-'));
   onTestFinished(() => rm(tables, { recursive: true }));
   await writeFile(join(tables, 'tcp'), SOCKETS);
-  const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', ...(settings && { settings }) });
-  const hold = formatHold({ node: 'n1', from: 'n1', operation: 'o', state: 'held' });
+  const fields = { repo_url: 'r', branch: 'b', master: 'n1', ...(settings && { settings }) };
+  const record = JSON.stringify(fields);
+  const nextRecord = next && { next: JSON.stringify({ ...fields, ...next }) };
+  const hold = formatHold({ node: 'n1', from: 'n1', operation: 'o', state: 'held', ...nextRecord });
   const view = viewOf({
     apps: [{ key: 'app/shop', value: record, modifyIndex: 1 }],
     holds: [{ key: 'covey/hold/shop', value: hold, modifyIndex: 2 }],
@@ -72,6 +74,11 @@ it('lets only a container of the app that has started during the hold skip it', 
     Object.entries(results).map(async ([name, result]) => ((await result) ? name : [])),
   );
   expect(skipping.flat()).toEqual(['starting']);
+});
+
+it('lets the containers of the new name skip the hold of a rename', async () => {
+  const { skipsHold } = await setUp({ next: { ct: { web: 'blog-web-1' } } });
+  expect(await skipsHold('172.18.0.4:40000')).toBe(true);
 });
 
 it('lets a call to a sibling continue once the sibling listens, and a call to the caller at once', async () => {
