@@ -236,6 +236,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
         if (kind.by === 'coordinator') return kind.undo?.(coordinatorDeps, step.action, options.signal);
         // These steps leave nothing to undo, and the node may be down or may not support them.
         if (kind.optional || step.app !== undefined) return undefined;
+        if (step.action.kind === 'stop' && step.action.running) await hold.withdrawNextSites(options.signal);
         await preventSecondWriter(deps, context, step, options);
         const action = kind.fillUndo?.(step.action, journal.results()) ?? step.action;
         return performer.undo({ ...step, action }, result, options);

@@ -28,6 +28,9 @@ const GENERATION_DEADLINE_MS = 60_000;
 
 const RECONNECT_DELAY_MS = 250;
 
+/** The app is down while its next sites are withdrawn, so a slow Consul may delay its restart only this long. */
+const WITHDRAWAL_TIMEOUT_MS = 5_000;
+
 /** A startup that is quicker than this fits into `cutover.hold`, together with an undo. */
 const MIN_SLOW_STARTUP_S = 5;
 
@@ -64,6 +67,11 @@ export interface RequestHold {
    */
   endOps(to: 'open' | 'returned'): KvOp[];
   /**
+   * Replaces the next release's sites with the recorded ones, which the containers that an undo
+   * restarts may call. Requests stay held. A failure is only logged, because the undo must continue.
+   */
+  withdrawNextSites(signal: AbortSignal): Promise<void>;
+  /**
    * Lets the requests continue to the original node, however far `begin` got. Errors: `conflict`.
    */
   returnRequests(signal: AbortSignal): Promise<void>;
@@ -91,6 +99,13 @@ export function createRequestHold(
     const written = await retryWhileConsulStalls(() => deps.kv.transaction(ops, signal), signal);
     if (!written.ok) throw lockLostError(app);
     return written.indexes.get(key) ?? 0;
+  };
+
+  /** Reads the hold from Consul, because the coordinator that wrote it may have died. */
+  const readOwnHold = async (signal: AbortSignal): Promise<Hold | undefined> => {
+    const found = await deps.kv.get(key, { signal, consistent: true });
+    const hold = found && parseHold(found.value);
+    return hold?.operation === operation ? hold : undefined;
   };
 
   /**
@@ -191,10 +206,22 @@ export function createRequestHold(
         return [{ op: 'set', key, value: formatHold({ ...endpointsOf(active), operation, state }) }];
       return state === 'open' ? [{ op: 'delete', key }] : [];
     },
+    withdrawNextSites: async (until) => {
+      const signal = AbortSignal.any([until, timeoutSignal(WITHDRAWAL_TIMEOUT_MS)]);
+      try {
+        const hold = await readOwnHold(signal);
+        if (hold?.state !== 'held' || hold.next === undefined) return;
+        const index = await write({ ...hold, next: undefined }, 'held', signal);
+        await findUnconfirmed(index, [hold.node], [], signal);
+      } catch (thrown) {
+        deps.logger.warn(
+          `Cannot restore the sites of ${app} before its restart: ${asCoveyError(thrown).message}`,
+        );
+      }
+    },
     returnRequests: async (signal) => {
-      const found = await deps.kv.get(key, { signal, consistent: true });
-      const hold = found && parseHold(found.value);
-      if (hold?.operation !== operation || isHoldFinished(hold)) return;
+      const hold = await readOwnHold(signal);
+      if (hold === undefined || isHoldFinished(hold)) return;
       const { node, from, state } = hold;
       // In the state `preparing`, only the receiving node has changed anything.
       const hasRerouted = node !== from && state !== 'preparing';

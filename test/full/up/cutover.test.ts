@@ -3,7 +3,7 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { address, copyImageToMachines, kill } from '../../../lab/lab.ts';
 import { arm, disarm } from '../../e2e/fault-injection.ts';
-import { eventually, record } from '../../e2e/support.ts';
+import { eventually, record, runOn } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
 import { type Browser, browser } from '../../real-apps/browser.ts';
 import { failoverProblems, restoreNode } from '../../real-apps/life-cycle.ts';
@@ -107,6 +107,17 @@ it('a service can call a sibling that keeps running', () => expectQuickCutover('
 
 it("a service can call its sibling's site through the old master during a move", () =>
   expectQuickCutover('move', APP, '--to', 'node2', '--replica', 'node1'));
+
+it("a service can call its sibling's site in the undo of a rename", async () => {
+  await arm('node1', 'end:health@node2', 'fail');
+  onTestFinished(() => disarm('node1'));
+  const rename = async () => {
+    const { stdout, stderr } = await runOn('node1', ['covey', 'app', 'rename', APP, RENAMED]);
+    expect(stdout + stderr).toContain('The operation was undone');
+  };
+  const visit = async () => expect((await site.ask('node3', '/')).body).toBe('issuer 2');
+  expect(await failuresDuring(rename, visit)).toEqual([]);
+});
 
 it("a service can call its sibling's site during a rename, which fails no request", async () => {
   await expectQuickCutover('app', 'rename', APP, RENAMED);
