@@ -1,3 +1,5 @@
+import { z } from 'zod';
+import { readJson } from '../lib/json.ts';
 import type { Follow } from './follow.ts';
 import { namedAppSource, nameInAddress, projectOf } from './identity.ts';
 import type { AppRecord } from './record.ts';
@@ -18,6 +20,9 @@ export function renamedVolume({ from, to }: NameChange, name: string): string {
   return name.startsWith(prefix) ? `${projectOf(to)}_${name.slice(prefix.length)}` : name;
 }
 
+const withRenamedVolumes = <T extends { volume: string }>(rename: NameChange, entries: readonly T[]): T[] =>
+  entries.map((entry) => ({ ...entry, volume: renamedVolume(rename, entry.volume) }));
+
 /** Returns the new repository address. Only the address of `covey up` contains the app's name. */
 const renamedAddress = ({ from, to }: NameChange, repo: string): string =>
   nameInAddress(repo) === from ? namedAppSource(to).repo : repo;
@@ -28,11 +33,13 @@ const renamedAddress = ({ from, to }: NameChange, repo: string): string =>
  */
 export function renamedRecord(rename: NameChange, record: AppRecord): AppRecord {
   const renameAll = (names: readonly string[]) => names.map((name) => renamedVolume(rename, name));
-  const { outside } = record;
+  const { outside, earlier_data: earlier, conversions } = record;
   return {
     ...record,
     repo_url: renamedAddress(rename, record.repo_url),
     volumes: renameAll(record.volumes),
+    ...(earlier && { earlier_data: withRenamedVolumes(rename, earlier) }),
+    ...(conversions && { conversions: withRenamedVolumes(rename, conversions) }),
     ...(outside && {
       outside: {
         ...outside,
@@ -81,6 +88,14 @@ export function previewOfRenamed(rename: NameChange, preview: AppRecord): AppRec
 export function followOfRenamed({ from }: NameChange, follow: Follow): Follow {
   const { webhook } = follow;
   return webhook ? { ...follow, webhook: { ...webhook, app: webhook.app ?? from } } : follow;
+}
+
+const damagedVolumesSchema = z.looseObject({ damage: z.array(z.looseObject({ volume: z.string() })) });
+
+/** Returns the value of `covey/failover-tests/APP` with the new names of the damaged volumes. */
+export function failoverTestOfRenamed(rename: NameChange, value: string): string {
+  const state = readJson(value, damagedVolumesSchema);
+  return state ? JSON.stringify({ ...state, damage: withRenamedVolumes(rename, state.damage) }) : value;
 }
 
 /**

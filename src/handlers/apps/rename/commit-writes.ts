@@ -10,6 +10,7 @@ import {
   APP_PREFIX,
   BACKUP_PREFIX,
   BACKUP_VERIFICATION_PREFIX,
+  FAILOVER_TEST_PREFIX,
   FOLLOW_PREFIX,
   OPERATIONS_PREFIX,
   PUSHED_PREFIX,
@@ -19,7 +20,12 @@ import { nextRevision } from '../../../app/last-known.ts';
 import { pushedNamesOfRenamed } from '../../../app/pushed.ts';
 import { type AppRecord, formatRecord } from '../../../app/record.ts';
 import { formatReleases, type PastRelease } from '../../../app/releases.ts';
-import { followOfRenamed, type NameChange, previewOfRenamed } from '../../../app/rename.ts';
+import {
+  failoverTestOfRenamed,
+  followOfRenamed,
+  type NameChange,
+  previewOfRenamed,
+} from '../../../app/rename.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { Kv, KvOp } from '../../../consul/kv.ts';
 import type { EngineContext } from '../../../engine/context.ts';
@@ -52,10 +58,8 @@ export async function renameCommitWrites(
     const value = await read(source);
     // The app must not inherit a value from an earlier app with the new name.
     if (value === undefined) return [{ op: 'delete', key }];
-    const isFollow = source.startsWith(FOLLOW_PREFIX) && value !== FOLLOW_DISABLED;
-    const follow = isFollow ? unlessInvalid(() => parseFollow(from, value)) : undefined;
     return [
-      { op: 'set', key, value: follow ? formatFollow(followOfRenamed(rename, follow)) : value },
+      { op: 'set', key, value: renamedValue(rename, source, value) },
       { op: 'delete', key: source },
     ];
   };
@@ -95,4 +99,12 @@ export async function renameCommitWrites(
       return { op: 'cas', key: `${APP_PREFIX}${name}`, index, value: formatRecord(next) };
     }),
   ];
+}
+
+/** Returns a key's value for the new name. Most values contain no name, and stay as they are. */
+function renamedValue(rename: NameChange, key: string, value: string): string {
+  if (key.startsWith(FAILOVER_TEST_PREFIX)) return failoverTestOfRenamed(rename, value);
+  if (!key.startsWith(FOLLOW_PREFIX) || value === FOLLOW_DISABLED) return value;
+  const follow = unlessInvalid(() => parseFollow(rename.from, value));
+  return follow ? formatFollow(followOfRenamed(rename, follow)) : value;
 }

@@ -7,6 +7,7 @@ import { assertNewAppName } from '../../../app/settings/name.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import type { SharingApp } from '../../../placement/sharing.ts';
 
 /** Each preview's record changes in the commit, and a Consul transaction has at most 64 operations. */
 const MAX_PREVIEWS = 30;
@@ -81,6 +82,39 @@ export function assertRenamable({ name, record }: NamedRecord, others: readonly 
   }
   if (previewsOf(name, others).length > MAX_PREVIEWS)
     throw refuse(`it has more than ${MAX_PREVIEWS} previews`, 'Destroy some of the previews first.');
+}
+
+/**
+ * Checks that no other app uses a network or a container whose name would change.
+ * @param apps all apps, including the renamed one
+ * @throws CoveyError `refused`
+ */
+export function assertNotUsedByOthers(name: string, apps: readonly SharingApp[], isTenant: boolean): void {
+  const provided = apps.find((app) => app.name === name)?.provides ?? [];
+  // A container with a fixed name keeps it.
+  const renamed = provided.filter(
+    (key) => /^(?:network|container) ([^-_]+)[-_]/.exec(key)?.[1] === projectOf(name),
+  );
+  for (const other of apps) {
+    const resource = other.uses?.find((key) => renamed.includes(key));
+    if (resource === undefined || other.name === name) continue;
+    const user = isTenant ? 'another app' : other.name;
+    throw renameRefusedError(
+      name,
+      `${user} uses its ${resource}, which would get another name`,
+      `Remove the ${resource} from ${user} first, and add it with its new name after the rename.`,
+    );
+  }
+}
+
+/** The old and the new network exist together until the rename is finished, so they cannot share a subnet. */
+export function assertNoFixedSubnet(name: string, { host }: Pick<Release, 'host'>): void {
+  if (!host?.networks.some(({ subnets }) => subnets?.length)) return;
+  throw renameRefusedError(
+    name,
+    'one of its networks has a fixed subnet',
+    'Deploy the app without `ipam`, rename it, and then add `ipam` again.',
+  );
 }
 
 const fixedVolumeNameError = (app: string, volume: string): CoveyError =>

@@ -20,7 +20,7 @@ import { resolveDeployRequest } from '../deploy/deploy-release.ts';
 import { fetchRelease, inspectRelease } from '../deploy/gather.ts';
 import type { DeployDeps, RequestedDeploy } from '../deploy/stages.ts';
 import { guardReleaseWrites } from '../deploy/writes-guard.ts';
-import { assertVolumesRenamable } from './refusals.ts';
+import { assertNoFixedSubnet, assertVolumesRenamable } from './refusals.ts';
 
 /** A rename that has passed the checks of the records and the nodes. */
 export interface AdmittedRename {
@@ -72,6 +72,7 @@ export async function planRenamedRelease(
   const fetched = { ...(await fetchRelease(deps, requested)), hasRun: false };
   const admitted = await admitRelease(deps, await inspectRelease(deps, fetched));
   const { release } = admitted;
+  assertNoFixedSubnet(from, release);
   const record = {
     ...admitted.record,
     former_names: [...(old.former_names ?? []), { name: from, until: Date.now() }],

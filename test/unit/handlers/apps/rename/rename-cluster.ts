@@ -15,6 +15,7 @@ import type { CallContext } from '../../../../../src/rpc/handler.ts';
 import { mortalCoordinator } from '../../../../integration/handlers/mortal-coordinator.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
+import { fakeMemory } from '../../../../support/memory.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 
 export const signal = new AbortController().signal;
@@ -53,9 +54,13 @@ export interface RenameScenario {
   volume?: string;
   /** The containers of further services under the new name. */
   containers?: Record<string, string>;
+  /** A resource of the app that the app `blog` uses. */
+  shared?: { kind: string; name: string };
+  /** The fixed subnet of the app's network. */
+  subnet?: string;
 }
 
-function resultOf(action: Action, { volume = 'store_data', containers }: RenameScenario): unknown {
+function resultOf(action: Action, { volume = 'store_data', containers, subnet }: RenameScenario): unknown {
   if (action.kind === 'fetch') return { commit: action.commit, hasSettings: true, isBounded: true };
   if (action.kind === 'snapshot') return { snapshots: { shop_data: 'shop_data@now' } };
   if (action.kind === 'inspect')
@@ -68,6 +73,13 @@ function resultOf(action: Action, { volume = 'store_data', containers }: RenameS
         { short: 'cache', full: 'store_cache', driver: 'local', replicated: false, labels: {} },
       ],
       outside: outsideOf('store'),
+      ...(subnet && {
+        host: {
+          ports: [],
+          external: [],
+          networks: [{ name: 'store_default', services: ['web'], subnets: [{ subnet }] }],
+        },
+      }),
       caddyfile: caddyfileOf('store'),
       urls: [`http://${HOST}`],
       domains: [HOST],
@@ -131,6 +143,8 @@ export async function renameCluster(scenario: RenameScenario = {}) {
   /** The actions that have run and are not undone, by step ID. */
   const applied = new Map<string, Action>();
   const failing = new Set<string>();
+  /** The app's hold at the time of each undo, by step ID. */
+  const holdsAtUndo = new Map<string, unknown>();
   const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const performer: Performer = {
     run: async ({ id, action }) => {
@@ -142,6 +156,7 @@ export async function renameCluster(scenario: RenameScenario = {}) {
     },
     undo: async ({ id, action }) => {
       coordinator.assertAlive();
+      holdsAtUndo.set(id, JSON.parse(kv.entries.get('covey/hold/shop')?.value ?? 'null'));
       applied.delete(id.replace(/^prepare-/, ''));
       if (action.kind === 'rename-secrets')
         await renameSecretsStep.undo?.({ secrets }, action, undefined, options);
@@ -155,6 +170,11 @@ export async function renameCluster(scenario: RenameScenario = {}) {
     kv: coordinator.kv,
     vault,
     deployRoot: '/deploy',
+    memory: fakeMemory({
+      nodes: scenario.shared
+        ? [{ name: 'n1', outsideUses: [{ app: 'blog', resources: [scenario.shared] }] }]
+        : [],
+    }),
     gossip: { states: () => new Map(NODES.map((node) => [node, report])), contacts: () => new Map() },
     members: async () =>
       NODES.map((name) => ({
@@ -186,6 +206,7 @@ export async function renameCluster(scenario: RenameScenario = {}) {
     vault,
     applied,
     failing,
+    holdsAtUndo,
     /** Returns the sorted Consul keys that contain an app's name. */
     keysOf: (app: string) => [...kv.entries.keys()].filter((each) => each.split('/').includes(app)).sort(),
     json: (name: string) => JSON.parse(kv.entries.get(name)?.value ?? 'null'),

@@ -60,6 +60,35 @@ describe('a rename', () => {
     expect(messages.flatMap(({ plan }) => plan?.steps?.map(({ id }) => id) ?? [])).toEqual(STEPS);
   });
 
+  it.each([
+    ['a failed step', {}],
+    ['the death of the coordinator', { dies: 'begin:health@n1' }],
+  ])('routes the sites to the old containers before they restart after %s', async (_, scenario) => {
+    const cluster = await renameCluster({ containers: { db: 'store-db-1' }, ...scenario });
+    cluster.failing.add('health@n1');
+    await expect(cluster.rename()).rejects.toThrow();
+    await cluster.recover();
+    expect(cluster.holdsAtUndo.get('start@n1')).toHaveProperty('next');
+    expect(cluster.holdsAtUndo.get('stop@n1')).toEqual({
+      node: 'n1',
+      from: 'n1',
+      operation: 'third',
+      state: 'held',
+    });
+  });
+
+  it('keeps what is known about its volumes: damage, conversions and the data of earlier apps', async () => {
+    const about = (volume: string) => ({
+      record: { earlier_data: [{ volume, until: 7 }], conversions: [{ volume, deploy_id: 'first' }] },
+      test: { created_at: 3, damage: [{ volume, node: 'n2' }] },
+    });
+    const { record, test } = about('shop_data');
+    const cluster = await renameCluster({ record, keys: { 'covey/failover-tests/shop': test } });
+    await cluster.rename();
+    expect(cluster.recordOf('store')).toMatchObject(about('store_data').record);
+    expect(cluster.json('covey/failover-tests/store')).toEqual(about('store_data').test);
+  });
+
   it('keeps the protection goal', async () => {
     const record = { protection_goal: { replica: true, failover: true, after: '1m' } };
     const cluster = await renameCluster({ record });
@@ -181,7 +210,9 @@ describe('the default domain', () => {
   });
 });
 
-it.each<[string, RenameScenario & { to?: string }, string, string]>([
+type Rejection = [what: string, scenario: RenameScenario & { to?: string }, code: string, text: string];
+
+it.each<Rejection>([
   ['an invalid name', { to: 'My_Store' }, 'invalid', 'My_Store'],
   ['a reserved name', { to: 'covey' }, 'invalid', 'reserved'],
   ['the current name', { to: 'shop' }, 'invalid', 'already named'],
@@ -205,6 +236,12 @@ it.each<[string, RenameScenario & { to?: string }, string, string]>([
     'refused',
     'shop_data',
   ],
+  ...['network shop_default', 'container shop-web-1'].map((resource): Rejection => {
+    const [kind = '', name = ''] = resource.split(' ');
+    const scenario = { keys: { 'app/blog': otherApp({}) }, shared: { kind, name } };
+    return [`a ${kind} that another app uses`, scenario, 'refused', `blog uses its ${resource}`];
+  }),
+  ['a fixed subnet', { subnet: '172.30.0.0/24' }, 'refused', 'fixed subnet'],
   ['a fixed volume name under the old project', { volume: 'shop_data' }, 'refused', 'fixes the name'],
   ['a volume that the release would not find', { volume: 'store-data' }, 'refused', 'no longer use'],
 ])(
