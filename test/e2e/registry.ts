@@ -5,6 +5,8 @@ export const REGISTRY = '127.0.0.1:5000';
 
 /** Starts Debian's registry package on a machine. Without a password, it needs no login. */
 export async function startRegistry(node: string, { password = '' } = {}): Promise<void> {
+  // An interrupted run leaves its registry on the machine, where it would keep the port.
+  await must(node, 'sh', '-c', 'pkill -KILL -x docker-registry; rm -rf /tmp/registry');
   await must(node, 'apt-get', 'update', '-qq');
   await must(node, 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', 'docker-registry');
   let auth = '';
