@@ -32,8 +32,9 @@ export interface ProblemTimes {
   /** Returns when a current problem or notice started, or 0 if `update` has not received it. */
   since(problem: Problem): number;
   /**
-   * Returns the problems to send as cluster events: those that started after this peer did and are
-   * not transient. A resolved problem is included until it can no longer return as the same one.
+   * Returns the problems to send as cluster events: those that are not transient. That includes
+   * the ones found at this peer's start, which a reboot may have caused. A resolved problem is
+   * included until it can no longer return as the same one.
    */
   lasting(): Problem[];
 }
@@ -78,7 +79,7 @@ export function createProblemTimes(now: () => number = Date.now): ProblemTimes {
     lasting: () => {
       const at = now();
       return trackedErrors()
-        .filter((timed) => mayContinue(timed, at) && !timed.orEarlier)
+        .filter((timed) => mayContinue(timed, at))
         .filter(({ since, until }) => (until || at) - since >= TRANSIENT_MS)
         .map(({ problem }) => problem);
     },

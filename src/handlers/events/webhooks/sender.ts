@@ -165,7 +165,7 @@ function senderOf(
   { kind, node }: ClusterEvent,
   candidates: readonly SenderCandidate[],
 ): SenderCandidate | undefined {
-  // A peer that started during a problem has no event for the end of that problem.
+  // A peer that started during a problem would report it again.
   if (kind.startsWith('problem.') && candidates.every(({ startedAt }) => startedAt !== undefined))
     return candidates.toSorted((a, b) => (a.startedAt ?? 0) - (b.startedAt ?? 0))[0];
   return candidates.find(({ name }) => !(kind.startsWith('node.') && name === node));

@@ -33,7 +33,7 @@ test('a problem keeps its start time while its message changes, and has the late
   expect(at(101, down('wiki'), shop)).toEqual(['wiki: <100-', 'shop: 101-']);
   const reworded = down('shop', 'Entirely different words.');
   expect(at(113, down('blog'), reworded)).toEqual(['shop: 101-', 'blog: 113-', 'wiki: <100-113']);
-  expect(lastingAt(113)).toEqual([reworded]);
+  expect(lastingAt(113)).toEqual([down('wiki'), reworded]);
 });
 
 test('a resolved problem is listed for an hour, unless it was transient', () => {
@@ -64,13 +64,17 @@ test('at most 50 resolved problems are listed', () => {
 
 test('a problem is lasting from a minute after its start until a minute after its end', () => {
   const { at, lastingAt } = tracking();
-  // This one is older than the peer, so its event was already sent.
-  const old = down('wiki');
-  at(5, old);
-  at(10, old, shop);
+  at(5);
+  at(10, shop);
   expect([lastingAt(10.5), lastingAt(11)]).toEqual([[], [shop]]);
-  at(20, old);
+  at(20);
   expect([lastingAt(20.5), lastingAt(21)]).toEqual([[shop], []]);
+});
+
+test('a problem that the peer finds at its start becomes lasting too', () => {
+  const { at, lastingAt } = tracking();
+  at(10, shop);
+  expect([lastingAt(10.5), lastingAt(11)]).toEqual([[], [shop]]);
 });
 
 test('more than 50 problems that disappear for less than a minute all stay lasting', () => {
