@@ -74,6 +74,13 @@ it('drains them to one node, and moves the owner of a network first', async () =
   await expectTogether({ master: slave, slave: master });
 });
 
+it('rejects a rename that would take a network from another app', async () => {
+  const { all } = await store.attempt('app', 'rename', 'store', 'depot');
+  expect(all).toContain('client uses its network store_default');
+  expect(await record('depot')).toBeFalsy();
+  await expectTogether(await nodesOf('store'));
+});
+
 it('status suggests a command that ends the cordon of the drained node', async () => {
   const status = async () => (await store.attempt('status', '--all')).all;
   await store.paste(await eventually(async () => suggestionIn(await status(), 'node uncordon'), Boolean));

@@ -4,10 +4,10 @@ import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import { type NameChange, renamedVolume } from '../../../app/rename.ts';
 import { assertNewAppName } from '../../../app/settings/name.ts';
+import { sharingAppsOf } from '../../../cluster/placement/sharing-apps.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
-import type { SharingApp } from '../../../placement/sharing.ts';
 
 /** Each preview's record changes in the commit, and a Consul transaction has at most 64 operations. */
 const MAX_PREVIEWS = 30;
@@ -86,15 +86,19 @@ export function assertRenamable({ name, record }: NamedRecord, others: readonly 
 
 /**
  * Checks that no other app uses a network or a container whose name would change.
- * @param apps all apps, including the renamed one
+ * @param app the old name, with the record that the rename would commit
  * @throws CoveyError `refused`
  */
-export function assertNotUsedByOthers(name: string, apps: readonly SharingApp[], isTenant: boolean): void {
-  const provided = apps.find((app) => app.name === name)?.provides ?? [];
-  // A container with a fixed name keeps it.
-  const renamed = provided.filter(
-    (key) => /^(?:network|container) ([^-_]+)[-_]/.exec(key)?.[1] === projectOf(name),
-  );
+export function assertNotUsedByOthers(
+  app: NamedRecord,
+  cluster: Parameters<typeof sharingAppsOf>[0],
+  isTenant: boolean,
+): void {
+  const { name } = app;
+  const apps = sharingAppsOf(cluster);
+  const provided = apps.find((each) => each.name === name)?.provides ?? [];
+  const kept = sharingAppsOf(cluster, app)[0]?.provides ?? [];
+  const renamed = provided.filter((key) => !kept.includes(key));
   for (const other of apps) {
     const resource = other.uses?.find((key) => renamed.includes(key));
     if (resource === undefined || other.name === name) continue;

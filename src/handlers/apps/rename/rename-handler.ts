@@ -3,8 +3,6 @@ import { BASE_DOMAIN_KEY } from '../../../app/keys.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { NameChange } from '../../../app/rename.ts';
 import { defaultHostFor } from '../../../cluster/base-domain.ts';
-import { ifAvailable } from '../../../cluster/memory.ts';
-import { sharingAppsOf } from '../../../cluster/placement/sharing-apps.ts';
 import { type AppRecords, findApp, loadRecords } from '../../../cluster/records.ts';
 import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import type { Kv } from '../../../consul/kv.ts';
@@ -22,13 +20,7 @@ import type { StreamHandler } from '../../../rpc/handler.ts';
 import { loadAppOwner } from '../../tenants/index.ts';
 import type { DeployDeps } from '../deploy/stages.ts';
 import { type RenameCommit, renameCommitWrites } from './commit-writes.ts';
-import {
-  assertNewNameAllowed,
-  assertNotUsedByOthers,
-  assertRenamable,
-  previewsOf,
-  renameRefusedError,
-} from './refusals.ts';
+import { assertNewNameAllowed, assertRenamable, previewsOf, renameRefusedError } from './refusals.ts';
 import { type AdmittedRename, planRenamedRelease, requestRenamedRelease } from './rename-release.ts';
 import { assertNewNameVacant, findRenameNodes } from './vacancy.ts';
 
@@ -83,12 +75,6 @@ async function admitRename(
   if (previewsOf(from, records.readable).some(({ name }) => !lockedPreviews.includes(name)))
     throw renameRefusedError(from, 'a preview of it has just been created', 'Run the command again.');
   for (const app of [from, to]) await assertNoPendingRename(deps.kv, { app, requestId, signal });
-  const statuses = ifAvailable(() => deps.memory.nodes()) ?? [];
-  assertNotUsedByOthers(
-    from,
-    sharingAppsOf({ apps: records.readable, nodes: statuses }),
-    tenant !== undefined,
-  );
   const app = { rename, old: existing.record, records };
   const nodes = await findRenameNodes(deps, app);
   await assertNewNameVacant(deps, { ...app, nodes }, operation);

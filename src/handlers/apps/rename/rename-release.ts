@@ -20,7 +20,7 @@ import { resolveDeployRequest } from '../deploy/deploy-release.ts';
 import { fetchRelease, inspectRelease } from '../deploy/gather.ts';
 import type { DeployDeps, RequestedDeploy } from '../deploy/stages.ts';
 import { guardReleaseWrites } from '../deploy/writes-guard.ts';
-import { assertNoFixedSubnet, assertVolumesRenamable } from './refusals.ts';
+import { assertNoFixedSubnet, assertNotUsedByOthers, assertVolumesRenamable } from './refusals.ts';
 
 /** A rename that has passed the checks of the records and the nodes. */
 export interface AdmittedRename {
@@ -61,7 +61,7 @@ export function requestRenamedRelease(
 /** Fetches and inspects the release under the new name, and returns the plan with what it commits. */
 export async function planRenamedRelease(
   deps: DeployDeps,
-  { rename, existing, nodes, warnings }: AdmittedRename,
+  { rename, existing, records, nodes, warnings }: AdmittedRename,
   requested: RequestedDeploy,
 ): Promise<{ plan: Plan; record: AppRecord; releases: PastRelease[] }> {
   const { operation, spec, others, claimContext, fetch } = requested;
@@ -77,6 +77,8 @@ export async function planRenamedRelease(
     ...admitted.record,
     former_names: [...(old.former_names ?? []), { name: from, until: Date.now() }],
   };
+  const cluster = { apps: records.readable, nodes: deps.memory.nodes() };
+  assertNotUsedByOthers({ name: from, record }, cluster, operation.tenant !== undefined);
   const volumes = ownedVolumes(existing);
   const survey = await surveyNode(old.master, { operation, name: from, volumes, mounted: true });
   assertNoVolumeLost({ name: from, record: old }, volumes, survey.volumes);

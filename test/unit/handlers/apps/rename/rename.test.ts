@@ -4,6 +4,7 @@ import { appOfPushedName, pushedNameOfSource, pushedNamesOfRenamed } from '../..
 import { appOfWebhookName } from '../../../../../src/app/rename.ts';
 import { assertNoPendingRename } from '../../../../../src/engine/operations/pending-rename.ts';
 import { deriveWebhookSecret } from '../../../../../src/handlers/follow/follow.ts';
+import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { HOST, type RenameScenario, renameCluster, shopRecord, signal } from './rename-cluster.ts';
 
 const STEPS = [
@@ -258,6 +259,26 @@ it.each<Rejection>([
     expect([...cluster.applied.keys()].filter((id) => !/^(inspect|survey)@/.test(id))).toEqual([]);
   },
 );
+
+it('another app may use a container whose fixed name begins with the old name', async () => {
+  const cluster = await renameCluster({
+    record: { ct: { web: 'shop-web-1', db: 'shop-db' } },
+    containers: { db: 'shop-db' },
+    keys: { 'app/blog': otherApp({}) },
+    shared: { kind: 'container', name: 'shop-db' },
+  });
+  await cluster.rename();
+  expect(cluster.recordOf('store').ct.db).toBe('shop-db');
+});
+
+it('a rename is rejected while the peer does not know what other apps use', async () => {
+  const cluster = await renameCluster();
+  cluster.deps.memory.nodes = () => {
+    throw new CoveyError('unavailable', 'This peer has just started.');
+  };
+  await expect(cluster.rename()).rejects.toThrow('This peer has just started.');
+  expect(cluster.keysOf('store').filter((key) => key.startsWith('app/'))).toEqual([]);
+});
 
 it('a rename is rejected if the new name has a secret', async () => {
   const cluster = await renameCluster();
