@@ -1,6 +1,6 @@
 // `npm test` runs the lint, type, import and unused-code checks and the unit, integration and
 // end-to-end tests, and then checks the machine for leftovers. The last line is the total.
-// `npm run test:full` adds all other tests except the soaks, and `-- --shard 3/6` runs one part of it.
+// `npm run test:full` adds all other tests except the soaks, and `-- --shard 3/8` runs one part of it.
 // `npm run test:changed -- [COMMIT]` runs the checks and the tests related to the files that differ
 // from the last commit, or from COMMIT.
 // The integration tests need root on Debian. On any other host, they run on a temporary machine.

@@ -21,11 +21,11 @@ jobs:
       fail-fast: false
       matrix:
         arch: [amd64, arm64]
-        shard: [1, 2, 3, 4, 5, 6]
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
     uses: ./.github/workflows/lab.yml
     with:
       arch: ${{ matrix.arch }}
-      script: test:full -- --shard ${{ matrix.shard }}/6
+      script: test:full -- --shard ${{ matrix.shard }}/8
       name: shard-${{ matrix.shard }}
       minutes: 120
     secrets:
