@@ -9,12 +9,13 @@ import {
   streamCommandOutput,
 } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { pathExists, readIfExists, syncDirectory } from '../lib/files.ts';
+import { ifExists, pathExists, readIfExists, syncDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
 import { removeDirAtomically } from '../lib/release-dirs.ts';
 import { runLocalGit } from './local.ts';
 import { assertCommit, objectFormatFlag } from './names.ts';
+import { findEmptyFiles, SYNC_ALL, syncNewRepository } from './power-cuts.ts';
 
 /** The directory in the releases root that has a bare repository for each pushed app. */
 const PUSHED_DIRECTORY = '.pushed';
@@ -86,6 +87,7 @@ const ISOLATED_ENV = {
   // A commit graph from an earlier `git gc` may list commits that have been dropped since.
   ...gitConfigEnv({
     'core.commitGraph': 'false',
+    ...SYNC_ALL,
     'core.hooksPath': '/dev/null',
     'gc.autoDetach': 'false',
     'gc.pruneExpire': 'now',
@@ -134,9 +136,25 @@ export function createPushedRepositories(
   const readLooseRef = async (app: string, ref: string): Promise<string | undefined> =>
     /^[0-9a-f]{40,64}$/m.exec((await readIfExists(path.join(pathOf(app), ref))) ?? '')?.[0];
 
+  const emptyFilesOf = (app: string): Promise<string[]> =>
+    findEmptyFiles(pathOf(app), [PUSHED_REF, RETAINED_REF]);
+
+  /** A damaged repository counts as missing, so that the node receives its commits again. */
+  const isUsable = async (app: string): Promise<boolean> =>
+    (await pathExists(path.join(pathOf(app), 'HEAD'))) && (await emptyFilesOf(app)).length === 0;
+
+  async function removeCrashLeftovers(app: string): Promise<void> {
+    const dir = pathOf(app);
+    const incoming = (await readdir(dir)).filter((name) => name.startsWith(INCOMING_PREFIX));
+    const locks = ['HEAD', 'config', 'packed-refs', PUSHED_REF, RETAINED_REF].map((name) => `${name}.lock`);
+    for (const name of [...incoming, ...locks])
+      await rm(path.join(dir, name), { recursive: true, force: true });
+    for (const file of await emptyFilesOf(app)) await rm(file);
+  }
+
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
     assertCommit(commit);
-    if (!(await pathExists(pathOf(app)))) return false;
+    if (!(await isUsable(app))) return false;
     for (const ref of [PUSHED_REF, RETAINED_REF]) if ((await readLooseRef(app, ref)) === commit) return true;
     // Git exits with 129 if the commit is missing.
     const options = { signal, accept: [0, 128, 129] };
@@ -144,7 +162,7 @@ export function createPushedRepositories(
   }
 
   async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
-    if (!(await pathExists(pathOf(app)))) return undefined;
+    if (!(await isUsable(app))) return undefined;
     const loose = await readLooseRef(app, PUSHED_REF);
     if (loose !== undefined) return loose;
     const { stdout } = await runLocalGit(
@@ -184,8 +202,11 @@ export function createPushedRepositories(
           throw notContained(after);
         return;
       }
-      if ((await readLooseRef(app, PUSHED_REF))?.length !== commit.length) {
-        await mkdir(dir, { recursive: true });
+      const isReady =
+        (await isUsable(app)) && (await readLooseRef(app, PUSHED_REF))?.length === commit.length;
+      await mkdir(dir, { recursive: true });
+      await removeCrashLeftovers(app);
+      if (!isReady) {
         const init = [
           'init',
           '--quiet',
@@ -195,11 +216,9 @@ export function createPushedRepositories(
           '--initial-branch=pushed',
         ];
         await git(app, init, { signal });
+        await syncNewRepository(dir);
       }
       const previous = await latestCommit(app, signal);
-      // Remove the leftovers of a crash.
-      for (const name of await readdir(dir))
-        if (name.startsWith(INCOMING_PREFIX)) await rm(path.join(dir, name), { recursive: true });
       // Quarantine the objects until they are validated, as git itself does.
       const incoming = await mkdtemp(path.join(dir, INCOMING_PREFIX));
       const env = {
@@ -241,6 +260,8 @@ export function createPushedRepositories(
         updates.unshift(isRetained ? `update ${RETAINED_REF} ${running}` : `delete ${RETAINED_REF}`);
       }
       await git(app, ['update-ref', '--stdin'], { signal, input: `${updates.join('\n')}\n` });
+      // A power cut must not bring back a ref whose objects have been dropped.
+      await ifExists(syncDirectory(path.join(dir, path.dirname(PUSHED_REF))));
       // An upload has no parent.
       const isReplaced =
         previous !== undefined &&

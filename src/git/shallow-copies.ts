@@ -11,6 +11,7 @@ import { ifExists, pathExists } from '../lib/files.ts';
 import { COMMIT_HASH } from '../lib/input-rules.ts';
 import { createCallGit, type GitSettings, unreadableRepositoryError } from './call.ts';
 import { objectFormatFlag } from './names.ts';
+import { findEmptyFiles, SYNC_ALL, syncNewRepository } from './power-cuts.ts';
 
 /** An entry of a git tree. A link or a submodule is not `isRegular`. */
 export interface TreeEntry {
@@ -48,12 +49,19 @@ export function createShallowCopies(root: string, settings: GitSettings): Shallo
   const callGit = createCallGit(settings);
   const pathOf = (repo: string) => join(root, digestOf(repo));
   const git = async (repo: string, args: readonly string[], signal: AbortSignal, accept = [0]) => {
-    const options = { cwd: pathOf(repo), env: { GIT_DIR: '.' }, config: { 'gc.autoDetach': 'false' } };
+    const options = {
+      cwd: pathOf(repo),
+      env: { GIT_DIR: '.' },
+      config: { ...SYNC_ALL, 'gc.autoDetach': 'false' },
+    };
     return (await callGit(args, { ...options, signal, accept, timeoutMs: FETCH_TIMEOUT_MS })).stdout;
   };
 
+  const isDamaged = async (repo: string, ref: string): Promise<boolean> =>
+    (await findEmptyFiles(pathOf(repo), ['shallow', localRefOf(ref)])).length > 0;
+
   async function lastFetched(repo: string, ref: string, signal: AbortSignal): Promise<string | undefined> {
-    if (!(await pathExists(join(pathOf(repo), 'HEAD')))) return undefined;
+    if (!(await pathExists(join(pathOf(repo), 'HEAD'))) || (await isDamaged(repo, ref))) return undefined;
     const args = ['rev-parse', '--quiet', '--verify', `${localRefOf(ref)}^{commit}`];
     return (await git(repo, args, signal, [0, 1])).trim() || undefined;
   }
@@ -82,8 +90,10 @@ export function createShallowCopies(root: string, settings: GitSettings): Shallo
     if (known === ref) return known;
     const { id, name } = await resolve(repo, ref, signal);
     if (known === id) return known;
+    if (await isDamaged(repo, ref)) await rm(pathOf(repo), { recursive: true });
     await mkdir(pathOf(repo), { recursive: true });
     await git(repo, ['init', '--quiet', '--bare', '--template=', objectFormatFlag(id)], signal);
+    await syncNewRepository(pathOf(repo));
     // A peer that was killed during a fetch leaves this file behind.
     await rm(join(pathOf(repo), 'shallow.lock'), { force: true });
     await git(
