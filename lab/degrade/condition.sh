@@ -23,7 +23,7 @@ is_v2() { [ -e /sys/fs/cgroup/cgroup.controllers ]; }
 # cgroup_of CONTROLLER: prints the directory of the machine's cgroup.
 cgroup_of() {
   if is_v2; then
-    echo "/sys/fs/cgroup$(sed 's/^0:://; s,/machine$,,' /proc/1/cgroup)"
+    echo "/sys/fs/cgroup$(sed -n 's,/machine$,,; s/^0:://p' /proc/1/cgroup)"
   else
     echo "/sys/fs/cgroup/$1$(sed -nE "s/^[0-9]+:([a-z]+,)*$1(,[a-z]+)*://p" /proc/1/cgroup)"
   fi
