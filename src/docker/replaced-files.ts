@@ -4,7 +4,7 @@ import { constants, lstat, open, readlink, realpath, rename, rm, symlink, writeF
 import { posix } from 'node:path';
 import { JOURNAL_SUFFIXES } from '../app/settings/data/file-volumes.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { ifExists, syncDirectory } from '../lib/files.ts';
+import { ifExists, syncPath } from '../lib/files.ts';
 import { escapesDirectory } from './compose/checkout.ts';
 import { readPinnedModel } from './compose/release-files.ts';
 import { createMountedFiles, type DataFile, dataFilesOf, linkTargetOf } from './data-file-links.ts';
@@ -80,7 +80,7 @@ export async function restoreDataFileLink(file: ReplacedFile): Promise<void> {
     }
     if (file.isMounted) await createMountedFiles(target, file.format);
     // The link must not reach the disk before the copy does.
-    await syncDirectory(posix.dirname(target));
+    await syncPath(posix.dirname(target));
   }
   await rm(source + TEMPORARY_SUFFIX, { force: true });
   await symlink(linkTargetOf(file), source + TEMPORARY_SUFFIX);

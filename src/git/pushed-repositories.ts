@@ -9,13 +9,20 @@ import {
   streamCommandOutput,
 } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { ifExists, pathExists, readIfExists, syncDirectory } from '../lib/files.ts';
+import { ifExists, pathExists, readIfExists, syncPath } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
 import { removeDirAtomically } from '../lib/release-dirs.ts';
 import { runLocalGit } from './local.ts';
-import { assertCommit, objectFormatFlag } from './names.ts';
-import { findEmptyFiles, SYNC_ALL, syncNewRepository } from './power-cuts.ts';
+import { assertCommit } from './names.ts';
+import {
+  findEmptyFiles,
+  INITIAL_FILES,
+  initRepository,
+  removeStaleLocks,
+  repairOnce,
+  SYNC_ALL,
+} from './power-cuts.ts';
 
 /** The directory in the releases root that has a bare repository for each pushed app. */
 const PUSHED_DIRECTORY = '.pushed';
@@ -136,25 +143,40 @@ export function createPushedRepositories(
   const readLooseRef = async (app: string, ref: string): Promise<string | undefined> =>
     /^[0-9a-f]{40,64}$/m.exec((await readIfExists(path.join(pathOf(app), ref))) ?? '')?.[0];
 
-  const emptyFilesOf = (app: string): Promise<string[]> =>
-    findEmptyFiles(pathOf(app), [PUSHED_REF, RETAINED_REF]);
+  const init = (app: string, objectId: string, signal: AbortSignal): Promise<void> =>
+    initRepository(pathOf(app), objectId, (args) =>
+      git(app, [...args, '--initial-branch=pushed'], { signal }),
+    );
 
-  /** A damaged repository counts as missing, so that the node receives its commits again. */
-  const isUsable = async (app: string): Promise<boolean> =>
-    (await pathExists(path.join(pathOf(app), 'HEAD'))) && (await emptyFilesOf(app)).length === 0;
+  /** Keeps the packs, which may be the only copy. The node receives the commits of a lost ref again. */
+  const repair = repairOnce(async (app) => {
+    const dir = pathOf(app);
+    for (const file of await findEmptyFiles(dir)) await rm(file);
+    const packs = (await ifExists(readdir(path.join(dir, 'objects', 'pack')))) ?? [];
+    const packId = /pack-([0-9a-f]+)\.pack/.exec(packs.join(' '))?.[1];
+    const found = await Promise.all(INITIAL_FILES.map((name) => pathExists(path.join(dir, name))));
+    if (packId === undefined || found.every(Boolean)) return;
+    await removeStaleLocks(dir);
+    await init(app, packId, AbortSignal.timeout(GIT_TIMEOUT_MS));
+  });
+
+  async function exists(app: string): Promise<boolean> {
+    await repair(app);
+    return pathExists(path.join(pathOf(app), 'HEAD'));
+  }
 
   async function removeCrashLeftovers(app: string): Promise<void> {
     const dir = pathOf(app);
-    const incoming = (await readdir(dir)).filter((name) => name.startsWith(INCOMING_PREFIX));
-    const locks = ['HEAD', 'config', 'packed-refs', PUSHED_REF, RETAINED_REF].map((name) => `${name}.lock`);
-    for (const name of [...incoming, ...locks])
-      await rm(path.join(dir, name), { recursive: true, force: true });
-    for (const file of await emptyFilesOf(app)) await rm(file);
+    const incoming = ((await ifExists(readdir(dir))) ?? []).filter((name) =>
+      name.startsWith(INCOMING_PREFIX),
+    );
+    for (const name of incoming) await rm(path.join(dir, name), { recursive: true, force: true });
+    await removeStaleLocks(dir);
   }
 
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
     assertCommit(commit);
-    if (!(await isUsable(app))) return false;
+    if (!(await exists(app))) return false;
     for (const ref of [PUSHED_REF, RETAINED_REF]) if ((await readLooseRef(app, ref)) === commit) return true;
     // Git exits with 129 if the commit is missing.
     const options = { signal, accept: [0, 128, 129] };
@@ -162,7 +184,7 @@ export function createPushedRepositories(
   }
 
   async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
-    if (!(await isUsable(app))) return undefined;
+    if (!(await exists(app))) return undefined;
     const loose = await readLooseRef(app, PUSHED_REF);
     if (loose !== undefined) return loose;
     const { stdout } = await runLocalGit(
@@ -202,22 +224,9 @@ export function createPushedRepositories(
           throw notContained(after);
         return;
       }
-      const isReady =
-        (await isUsable(app)) && (await readLooseRef(app, PUSHED_REF))?.length === commit.length;
-      await mkdir(dir, { recursive: true });
       await removeCrashLeftovers(app);
-      if (!isReady) {
-        const init = [
-          'init',
-          '--quiet',
-          '--bare',
-          '--template=',
-          objectFormatFlag(commit),
-          '--initial-branch=pushed',
-        ];
-        await git(app, init, { signal });
-        await syncNewRepository(dir);
-      }
+      const isReady = (await exists(app)) && (await readLooseRef(app, PUSHED_REF))?.length === commit.length;
+      if (!isReady) await init(app, commit, signal);
       const previous = await latestCommit(app, signal);
       // Quarantine the objects until they are validated, as git itself does.
       const incoming = await mkdtemp(path.join(dir, INCOMING_PREFIX));
@@ -261,7 +270,7 @@ export function createPushedRepositories(
       }
       await git(app, ['update-ref', '--stdin'], { signal, input: `${updates.join('\n')}\n` });
       // A power cut must not bring back a ref whose objects have been dropped.
-      await ifExists(syncDirectory(path.join(dir, path.dirname(PUSHED_REF))));
+      await ifExists(syncPath(path.join(dir, path.dirname(PUSHED_REF))));
       // An upload has no parent.
       const isReplaced =
         previous !== undefined &&
@@ -303,7 +312,7 @@ async function movePacks(from: string, to: string): Promise<void> {
   const names = await readdir(from);
   for (const name of names.toSorted((a, b) => Number(a.endsWith('.idx')) - Number(b.endsWith('.idx'))))
     await rename(path.join(from, name), path.join(to, name));
-  await syncDirectory(to);
+  await syncPath(to);
 }
 
 async function sizeOf(dir: string): Promise<number> {

@@ -1,7 +1,7 @@
 // Bare copies of single commits. Their files are never checked out, so no link is ever followed.
 
 import { createHash } from 'node:crypto';
-import { mkdir, readdir, rm } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { streamCommandOutput } from '../lib/command.ts';
@@ -10,8 +10,7 @@ import { CoveyError } from '../lib/errors.ts';
 import { ifExists, pathExists } from '../lib/files.ts';
 import { COMMIT_HASH } from '../lib/input-rules.ts';
 import { createCallGit, type GitSettings, unreadableRepositoryError } from './call.ts';
-import { objectFormatFlag } from './names.ts';
-import { findEmptyFiles, SYNC_ALL, syncNewRepository } from './power-cuts.ts';
+import { findEmptyFiles, initRepository, removeStaleLocks, repairOnce, SYNC_ALL } from './power-cuts.ts';
 
 /** An entry of a git tree. A link or a submodule is not `isRegular`. */
 export interface TreeEntry {
@@ -57,11 +56,13 @@ export function createShallowCopies(root: string, settings: GitSettings): Shallo
     return (await callGit(args, { ...options, signal, accept, timeoutMs: FETCH_TIMEOUT_MS })).stdout;
   };
 
-  const isDamaged = async (repo: string, ref: string): Promise<boolean> =>
-    (await findEmptyFiles(pathOf(repo), ['shallow', localRefOf(ref)])).length > 0;
+  const removeIfDamaged = repairOnce(async (repo) => {
+    if ((await findEmptyFiles(pathOf(repo))).length > 0) await rm(pathOf(repo), { recursive: true });
+  });
 
   async function lastFetched(repo: string, ref: string, signal: AbortSignal): Promise<string | undefined> {
-    if (!(await pathExists(join(pathOf(repo), 'HEAD'))) || (await isDamaged(repo, ref))) return undefined;
+    await removeIfDamaged(repo);
+    if (!(await pathExists(join(pathOf(repo), 'HEAD')))) return undefined;
     const args = ['rev-parse', '--quiet', '--verify', `${localRefOf(ref)}^{commit}`];
     return (await git(repo, args, signal, [0, 1])).trim() || undefined;
   }
@@ -90,12 +91,8 @@ export function createShallowCopies(root: string, settings: GitSettings): Shallo
     if (known === ref) return known;
     const { id, name } = await resolve(repo, ref, signal);
     if (known === id) return known;
-    if (await isDamaged(repo, ref)) await rm(pathOf(repo), { recursive: true });
-    await mkdir(pathOf(repo), { recursive: true });
-    await git(repo, ['init', '--quiet', '--bare', '--template=', objectFormatFlag(id)], signal);
-    await syncNewRepository(pathOf(repo));
-    // A peer that was killed during a fetch leaves this file behind.
-    await rm(join(pathOf(repo), 'shallow.lock'), { force: true });
+    await removeStaleLocks(pathOf(repo));
+    if (known === undefined) await initRepository(pathOf(repo), id, (args) => git(repo, args, signal));
     await git(
       repo,
       ['fetch', '--quiet', '--depth=1', '--no-tags', '--', repo, `+${name}:${localRefOf(ref)}`],

@@ -99,7 +99,7 @@ export async function replaceFile(
     await mkdir(dirname(path), { recursive: true });
     await write(temporary);
     await rename(temporary, path);
-    if (sync) await syncDirectory(dirname(path));
+    if (sync) await syncPath(dirname(path));
   } catch (cause) {
     // A failed cleanup is ignored, because the write error is more informative.
     await rm(temporary, { force: true }).catch(() => undefined);
@@ -150,13 +150,13 @@ export async function withTemporaryDirectory<T>(
   }
 }
 
-/** Flushes a directory's entries to disk. Flushing a file does not make its rename durable. */
-export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path);
+/** Flushes a file or a directory's entries to disk. Flushing a file does not make its rename durable. */
+export async function syncPath(path: string): Promise<void> {
+  const handle = await open(path);
   try {
-    await directory.sync();
+    await handle.sync();
   } finally {
-    await directory.close();
+    await handle.close();
   }
 }
 

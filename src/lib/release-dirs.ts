@@ -4,7 +4,7 @@ import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { runCommand } from './command.ts';
 import { CoveyError } from './errors.ts';
-import { hasCode, ifExists, mountPoints, pathExists, syncDirectory } from './files.ts';
+import { hasCode, ifExists, mountPoints, pathExists, syncPath } from './files.ts';
 import { isReleaseOf } from './release-names.ts';
 import { shellQuote } from './shell-quote.ts';
 
@@ -63,7 +63,7 @@ export async function createReleaseDir(dir: string, fill: (staging: string) => P
     if (await pathExists(dir)) await rename(dir, replaced);
     await rename(staging, dir);
     isInstalled = true;
-    await syncDirectory(path.dirname(dir));
+    await syncPath(path.dirname(dir));
   } catch (error) {
     // The first error is more useful, and `sweepReleaseDirs` removes any leftovers.
     await undo().catch(() => undefined);

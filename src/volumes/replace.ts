@@ -1,7 +1,7 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { readIfExists, syncDirectory, writeIfChanged } from '../lib/files.ts';
+import { readIfExists, syncPath, writeIfChanged } from '../lib/files.ts';
 import { singleLine } from '../lib/output-block.ts';
 import {
   assertSubvolume,
@@ -110,7 +110,7 @@ export async function openVolumeReplacer(
       try {
         await make(staging(volume));
         await moveIntoPlace(volume);
-        await syncDirectory(volumesDir);
+        await syncPath(volumesDir);
       } finally {
         // This ignores the caller's signal, because the leftovers must also be removed after an
         // abort.

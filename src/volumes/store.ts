@@ -2,7 +2,7 @@ import { type FSWatcher, watch } from 'node:fs';
 import { mkdir, readdir, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { CoveyError } from '../lib/errors.ts';
-import { syncDirectory } from '../lib/files.ts';
+import { syncPath } from '../lib/files.ts';
 import {
   assertBtrfs,
   type BtrfsOptions,
@@ -305,7 +305,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
         if (!(await subvolumeExists(target))) return false;
         await deleteSubvolume(target, { signal });
         await unmarkProvisional(volumesDir, volume);
-        await syncDirectory(volumesDir);
+        await syncPath(volumesDir);
         return true;
       });
     },
@@ -359,7 +359,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
         );
         const divergedName = (name: string) => `${name}@+${DIVERGED_LABEL}`;
         for (const { name } of later) await rename(snapshotPath(name), snapshotPath(divergedName(name)));
-        if (later.length > 0) await syncDirectory(snapshotsDir);
+        if (later.length > 0) await syncPath(snapshotsDir);
         return later.map(({ name }) => divergedName(name));
       });
     },
@@ -391,7 +391,7 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
             });
           await rename(snapshotPath(name), snapshotPath(renamed));
         }
-        await syncDirectory(snapshotsDir);
+        await syncPath(snapshotsDir);
       }),
 
     async removeSnapshot(snapshot, { signal } = {}) {

@@ -5,7 +5,7 @@ import type { Config } from '../../config/schema.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { pathExists, readIfExists, syncDirectory, writeIfChanged, writeNewFile } from '../../lib/files.ts';
+import { pathExists, readIfExists, syncPath, writeIfChanged, writeNewFile } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { loadState, logStateLoss } from '../../lib/state-file.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
@@ -106,7 +106,7 @@ export async function openConsulAgent({ config, docker, logger }: ConsulAgentDep
       await docker.stopContainer(container, { graceSeconds: STOP_GRACE_SECONDS });
       if (pending === 'server' || pending === 'client') await writeRole(pending);
       else if (recovery) await writeRecovery(recovery, pending);
-      await syncDirectory(dataDir);
+      await syncPath(dataDir);
       await save({ recovery, pending: 'start' });
     }
     await docker.startContainer(container);
@@ -151,7 +151,7 @@ export const unmanagedAgentError = (node: string): CoveyError =>
 
 async function writeSecretFile(path: string, text: string): Promise<void> {
   await writeNewFile(path, text, { mode: 0o600, overwrite: true });
-  await syncDirectory(dirname(path));
+  await syncPath(dirname(path));
 }
 
 /** Copies a directory durably. An existing copy is retained, because the source may have changed. */
@@ -163,7 +163,7 @@ async function copyOnce(source: string, target: string): Promise<void> {
   await cp(source, partial, { recursive: true });
   await runCommand('find', [partial, '-exec', 'sync', '{}', '+']);
   await rename(partial, target);
-  await syncDirectory(dirname(target));
+  await syncPath(dirname(target));
 }
 
 /** Writes settings that override the keys from node/consul.sh. The ACL token does not change. */

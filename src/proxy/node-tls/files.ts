@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { readIfExists, syncDirectory, writeNewFile } from '../../lib/files.ts';
+import { readIfExists, syncPath, writeNewFile } from '../../lib/files.ts';
 import { NODE_TLS_FILES } from '../../render/haproxy/node-tls.ts';
 
 /** The node certificate that HAProxy loads at its next start or reload. */
@@ -28,7 +28,7 @@ export async function installNodeCertificate(
     const path = join(directory, name);
     if ((await readIfExists(path)) === text) continue;
     await writeNewFile(path, text, { mode: 0o600, overwrite: true });
-    await syncDirectory(directory);
+    await syncPath(directory);
   }
   const [root, leaf] = [new X509Certificate(ca), new X509Certificate(cert)];
   return {

@@ -1,6 +1,6 @@
 // The moments at which a power cut strikes.
 import { arm } from '../../e2e/fault-injection.ts';
-import { must } from '../../e2e/support.ts';
+import { must, NODES } from '../../e2e/support.ts';
 import { APP, COORDINATOR, type Placement, type PowerCutApp, SNAPSHOTS_DIR } from './app.ts';
 
 /** The state of the app when a moment has come. */
@@ -13,6 +13,8 @@ export interface Reached {
   restore?: { kept: string[]; removed: string[] };
   /** Whether the replica got a new image, which must work after the power cut. */
   hasNewImage?: boolean;
+  /** The files on the master that the power cut must not change. */
+  files?: string[];
 }
 
 type Moment = (app: PowerCutApp, placement: Placement) => Promise<Reached>;
@@ -85,6 +87,13 @@ export const MOMENTS: Record<string, Moment> = {
     await app.changeSource();
     await app.laptop.covey(APP, 'up', '--yes', '--wait');
     return { hasNewImage: true };
+  },
+  'right after a first upload': async (app) => {
+    const repository = `/deploy/.pushed/${APP}`;
+    await Promise.all(NODES.map((node) => must(node, 'sh', '-c', 'rm -rf "$1" && sync', 'sh', repository)));
+    await app.changeSource();
+    await app.laptop.covey(APP, 'up', '--yes', '--wait');
+    return { files: ['HEAD', 'config', 'refs/heads/pushed'].map((name) => `${repository}/${name}`) };
   },
   'right after a move': async (app, { master, replica }) => {
     await app.laptop.covey(APP, ...moveTo(replica));

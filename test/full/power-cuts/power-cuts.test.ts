@@ -22,6 +22,7 @@ const RELEASE_CASES: Case[] = [
   ['the replica', 'while the replica receives a snapshot'],
   ['the replica', 'while the replica receives an image'],
   ['the master and the replica', 'right after a deploy'],
+  ['all nodes', 'right after a first upload'],
   ['all nodes', 'in a move, after adopt@replica'],
   ['the master', 'in a restore, after restore@master'],
 ];
@@ -112,6 +113,9 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
         ...(await app.rowsIn(placement.replica, await app.newestSnapshotOn(placement.replica))),
       );
 
+    const readFiles = () => reached.files && must(placement.master, 'md5sum', ...reached.files);
+    const filesBefore = await readFiles();
+
     const nodes = VICTIMS[victims](placement);
     await Promise.all(nodes.map((node) => lab.kill(node)));
     await Promise.all(
@@ -125,6 +129,7 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
     await waitUntilIdle([{ name: APP }]);
     await waitUntilProtected();
 
+    expect(await readFiles()).toBe(filesBefore);
     const rows = await app.rows();
     expect(missingRows(replicated, rows.join('\n'))).toEqual([]);
     if (reached.restore) await expectRestored(reached, rows);

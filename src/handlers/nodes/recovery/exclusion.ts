@@ -4,7 +4,7 @@ import { exclusionFile, rejoinRequestFile } from '../../../config/exclusion-file
 import type { Config } from '../../../config/schema.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { ifExists, syncDirectory, writeIfChanged } from '../../../lib/files.ts';
+import { ifExists, syncPath, writeIfChanged } from '../../../lib/files.ts';
 import { recoveryBackupDirectory } from '../consul-agent.ts';
 import type { NodeRecovery } from './node-recovery.ts';
 import { joinNodeNames, type RecoveryRecord } from './record.ts';
@@ -71,7 +71,7 @@ export async function rejoinRecoveredCluster(
   const backup = recoveryBackupDirectory(config.state, record);
   await mkdir(backup, { recursive: true, mode: 0o700 });
   for (const name of STALE_STATE_FILES) await ifExists(rename(join(config.state, name), join(backup, name)));
-  await syncDirectory(config.state);
+  await syncPath(config.state);
   await recovery.adopt(record, 'join');
   for (const name of [config.consulContainer, config.haproxyContainer]) await docker.startContainer(name);
   await rm(exclusionFile(config.state), { force: true });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../../lib/errors.ts';
-import { readIfExists, syncDirectory, writeNewFile } from '../../../lib/files.ts';
+import { readIfExists, syncPath, writeNewFile } from '../../../lib/files.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { type SecretKey, secretKeyFromBytes } from './cipher.ts';
 
@@ -50,7 +50,7 @@ export function openKeyring(stateDir: string): Keyring {
     const all = [...keys, key].map(({ fingerprint, bytes }) => [fingerprint, bytes.toString('base64')]);
     const text = `${JSON.stringify(Object.fromEntries(all), null, 2)}\n`;
     await writeNewFile(path, text, { mode: 0o600, overwrite: true });
-    await syncDirectory(stateDir);
+    await syncPath(stateDir);
   }
 
   return {
