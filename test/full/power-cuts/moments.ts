@@ -1,4 +1,5 @@
 // The moments at which a power cut strikes.
+import { expect } from 'vitest';
 import { arm } from '../../e2e/fault-injection.ts';
 import { must, NODES } from '../../e2e/support.ts';
 import { APP, COORDINATOR, type Placement, type PowerCutApp, SNAPSHOTS_DIR } from './app.ts';
@@ -13,8 +14,8 @@ export interface Reached {
   restore?: { kept: string[]; removed: string[] };
   /** Whether the replica got a new image, which must work after the power cut. */
   hasNewImage?: boolean;
-  /** The files on the master that the power cut must not change. */
-  files?: string[];
+  /** A further check for when the nodes have returned. */
+  check?(): Promise<void>;
 }
 
 type Moment = (app: PowerCutApp, placement: Placement) => Promise<Reached>;
@@ -83,17 +84,25 @@ export const MOMENTS: Record<string, Moment> = {
     await suspended;
     return { running, hasNewImage: true };
   },
+  // The end of the deploy would sync the whole disk, and so hide a missing sync of the upload.
+  'right after a first upload': async (app, placement) => {
+    const repository = `/deploy/.pushed/${APP}`;
+    await Promise.all(NODES.map((node) => must(node, 'sh', '-c', 'rm -rf "$1" && sync', 'sh', repository)));
+    await app.changeSource();
+    const up = ['up', '--yes', '--wait'];
+    const { running } = await pauseAfter(app, up, 'check@master', placement);
+    const files = ['HEAD', 'config', 'refs/heads/pushed'].map((name) => `${repository}/${name}`);
+    const checksums = await must(placement.master, 'md5sum', ...files);
+    async function check(): Promise<void> {
+      expect(await must(placement.master, 'md5sum', ...files)).toBe(checksums);
+      await app.laptop.covey(APP, ...up);
+    }
+    return { running, check };
+  },
   'right after a deploy': async (app) => {
     await app.changeSource();
     await app.laptop.covey(APP, 'up', '--yes', '--wait');
     return { hasNewImage: true };
-  },
-  'right after a first upload': async (app) => {
-    const repository = `/deploy/.pushed/${APP}`;
-    await Promise.all(NODES.map((node) => must(node, 'sh', '-c', 'rm -rf "$1" && sync', 'sh', repository)));
-    await app.changeSource();
-    await app.laptop.covey(APP, 'up', '--yes', '--wait');
-    return { files: ['HEAD', 'config', 'refs/heads/pushed'].map((name) => `${repository}/${name}`) };
   },
   'right after a move': async (app, { master, replica }) => {
     await app.laptop.covey(APP, ...moveTo(replica));

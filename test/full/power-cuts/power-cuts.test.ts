@@ -113,9 +113,6 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
         ...(await app.rowsIn(placement.replica, await app.newestSnapshotOn(placement.replica))),
       );
 
-    const readFiles = () => reached.files && must(placement.master, 'md5sum', ...reached.files);
-    const filesBefore = await readFiles();
-
     const nodes = VICTIMS[victims](placement);
     await Promise.all(nodes.map((node) => lab.kill(node)));
     await Promise.all(
@@ -129,13 +126,13 @@ describe('nothing that was replicated is lost, and no operator is needed', () =>
     await waitUntilIdle([{ name: APP }]);
     await waitUntilProtected();
 
-    expect(await readFiles()).toBe(filesBefore);
     const rows = await app.rows();
     expect(missingRows(replicated, rows.join('\n'))).toEqual([]);
     if (reached.restore) await expectRestored(reached, rows);
     const { master, replica } = await app.placement();
     const newest = await app.waitForReplication({ master, replica });
     expect(await app.checksumsOf(replica, newest)).toBe(await app.checksumsOf(master, newest));
+    await reached.check?.();
     if (reached.hasNewImage) await app.laptop.covey(APP, 'move', APP, '--to', replica, '--wait');
   });
 });
