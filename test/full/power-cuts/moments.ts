@@ -84,7 +84,7 @@ export const MOMENTS: Record<string, Moment> = {
     await suspended;
     return { running, hasNewImage: true };
   },
-  // The end of the deploy would sync the whole disk, and so hide a missing sync of the upload.
+  // Only the coordinator's copy shows a missing sync, because the app's nodes sync their whole disks.
   'right after a first upload': async (app, placement) => {
     const repository = `/deploy/.pushed/${APP}`;
     await Promise.all(NODES.map((node) => must(node, 'sh', '-c', 'rm -rf "$1" && sync', 'sh', repository)));
@@ -92,9 +92,9 @@ export const MOMENTS: Record<string, Moment> = {
     const up = ['up', '--yes', '--wait'];
     const { running } = await pauseAfter(app, up, 'check@master', placement);
     const files = ['HEAD', 'config', 'refs/heads/pushed'].map((name) => `${repository}/${name}`);
-    const checksums = await must(placement.master, 'md5sum', ...files);
+    const checksums = await must(COORDINATOR, 'md5sum', ...files);
     async function check(): Promise<void> {
-      expect(await must(placement.master, 'md5sum', ...files)).toBe(checksums);
+      expect(await must(COORDINATOR, 'md5sum', ...files)).toBe(checksums);
       await app.laptop.covey(APP, ...up);
     }
     return { running, check };
