@@ -39,7 +39,7 @@ export async function removeStaleLocks(repository: string): Promise<void> {
 
 /** Returns the paths of the files that have lost their contents. */
 export async function findEmptyFiles(repository: string): Promise<string[]> {
-  // A failed fetch leaves FETCH_HEAD empty, and git never writes into some of its lock files.
+  // These files can be empty in an intact repository: FETCH_HEAD after a failed fetch, and lock files.
   const files = (await listFiles(repository)).filter((file) => !/(\/FETCH_HEAD|\.lock)$/.test(file));
   const found = await Promise.all(files.map((file) => ifExists(stat(file))));
   return files.filter((_, index) => found[index]?.size === 0);

@@ -148,7 +148,10 @@ export function createPushedRepositories(
       git(app, [...args, '--initial-branch=pushed'], { signal }),
     );
 
-  /** Keeps the packs, which may be the only copy. The node receives the commits of a lost ref again. */
+  /**
+   * Removes the files that a power cut has left empty, and writes a lost HEAD or config again. The packs
+   * stay, because they may be the only copy. If a ref is lost, the node receives its commits again.
+   */
   const repair = repairOnce(async (app) => {
     const dir = pathOf(app);
     for (const file of await findEmptyFiles(dir)) await rm(file);
