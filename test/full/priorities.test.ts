@@ -59,10 +59,17 @@ const WRITE_DATA = 'head -c 12M /dev/urandom > "$0/random"';
 const writeData = (node: string, { project }: PublishedApp) =>
   must(node, 'sh', '-c', WRITE_DATA, `/var/lib/buttervolume/volumes/${project}_data`);
 
+/** If its volume has the file `hold`, the app runs this command before it listens, until a test ends it. */
+const HOLD = 'sleep 600.1';
+
 beforeAll(async () => {
   await changePeerSettings(() => ({ transfer: { rate: '2m' } }));
-  // The app writes when it stops, so that the last transfer of a move has data.
-  const script = `trap '${WRITE_DATA.replace('$0', '/data')}; exit' TERM; perl /srv/server.pl & wait`;
+  const script = [
+    `if [ -e /data/hold ]; then ${HOLD}; fi`,
+    // The app writes when it stops, so that the last transfer of a move has data.
+    `trap '${WRITE_DATA.replace('$0', '/data')}; exit' TERM`,
+    'perl /srv/server.pl & wait',
+  ].join('; ');
   const compose = composeFile('priorities.lab', `    command: ${JSON.stringify(['sh', '-c', script])}\n`);
   app = await publish('priorities', { compose });
   const Dockerfile = `FROM debian:trixie-slim
@@ -116,14 +123,18 @@ it('a backup and its isolated copy yield to the apps', async () => {
   });
   expect(store).toMatchObject({ exitCode: 0 });
   await writeData('node1', app);
+  // covey removes the copy as soon as it responds, so the backup has a file that holds its start.
+  const hold = `/var/lib/buttervolume/volumes/${app.project}_data/hold`;
+  await must('node1', 'touch', hold);
   await during('node2', ['backup', 'create', app.name], () =>
     expectPriority('node2', 'restic backup', BACKGROUND),
-  );
+  ).finally(() => must('node1', 'rm', hold));
   await during('node2', ['backup', 'verify', app.name], async () => {
     const { oomScore, weight } = await eventually(
-      () => priorityOf('node2', 'perl /srv/server.pl'),
+      () => priorityOf('node2', HOLD),
       () => true,
     );
+    await must('node2', 'pkill', '--full', `^${HOLD}`);
     expect(oomScore).toBe(1_000);
     expect(weight).toBeLessThan(15);
   });
