@@ -101,6 +101,8 @@ export function covey(args: string[], { program = installed, input = '', env = {
     env: {
       PATH: `${machines.programs}:${process.env.PATH}`,
       HOME: join(tempDir, 'home'),
+      // A CLI that a test kills cannot remove its directory of SSH sockets.
+      TMPDIR: tempDir,
       DOCKER_CONFIG: dockerConfig,
       ...env,
     },
