@@ -10,6 +10,9 @@ const MIN_RATE = 20;
  * Returns a rate in requests per second, at most `maxRate`, that this machine serves without delay.
  * A test that measures the cost of a reload must not exceed it: in-flight requests would queue for
  * the CPUs and finally be cut off.
+ *
+ * The rate holds only while the machine's other load stays the same. Tests that use it need no lab,
+ * but they belong in test/full, because no other suite runs beside that one.
  */
 export async function sustainableRate(
   targets: readonly DrillTarget[],

@@ -3,8 +3,8 @@ import type { DrillTarget } from '../../../src/drill/connections/client.ts';
 import { type DrillLane, openDrillLanes } from '../../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../../src/drill/load.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
-import { caddyfileVersion, HOST, startStableNode } from './stable-site.ts';
-import type { Node } from './support.ts';
+import { caddyfileVersion, HOST, startStableNode } from '../../integration/proxy/stable-site.ts';
+import type { Node } from '../../integration/proxy/support.ts';
 import { sustainableRate } from './sustainable-rate.ts';
 
 const LOADS = 10;

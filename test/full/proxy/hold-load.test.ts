@@ -4,7 +4,7 @@ import { afterEach, expect, it } from 'vitest';
 import { openDrillLanes } from '../../../src/drill/lanes.ts';
 import { startDrillLoad } from '../../../src/drill/load.ts';
 import type { DrillSample } from '../../../src/drill/report.ts';
-import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from '../../integration/proxy/hold-nodes.ts';
 import { sustainableRate } from './sustainable-rate.ts';
 
 /**
