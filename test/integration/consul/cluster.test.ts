@@ -9,6 +9,9 @@ import { createConsulMembers } from '../../../src/consul/members.ts';
 import { ensurePrefixToken } from '../../../src/consul/prefix-tokens.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
+/** Consul frees a lock this long after its last renewal. The holder must give it up earlier. */
+const SESSION_EXPIRY_MS = 30_000;
+
 /** Returns undefined during an election. */
 const leaderOf = async ({ client }: TestConsul) => {
   const request = client.call((o) => client.raw.status.leader(o as never));
@@ -68,6 +71,7 @@ describe('a cluster of three servers', () => {
     expect(await createClaims(far.client, far.node).claim('event')).toEqual({ state: 'done' });
 
     await far.kill();
+    const quorumLostAt = performance.now();
     await until(async () => !(await leaderOf(near)), 30_000);
     await expect(kv.put('app/foo', 'x')).rejects.toMatchObject({
       code: 'unavailable',
@@ -78,7 +82,7 @@ describe('a cluster of three servers', () => {
       'node2',
       'node3',
     ]);
-    await until(() => lock.signal.aborted, 20_000);
+    await until(() => lock.signal.aborted, SESSION_EXPIRY_MS - (performance.now() - quorumLostAt));
     stop.abort();
     await watching;
   }, 120_000);
