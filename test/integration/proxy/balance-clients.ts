@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { both, keepAliveClient, requestVia } from './balance-nodes.ts';
+import { both, keepAliveClient, requestVia, slowRequestsReceived } from './balance-nodes.ts';
 
 export const schemes = ['http', 'https'] as const;
 const routes = both.flatMap((node) => schemes.map((scheme) => [node, scheme] as const));
@@ -22,6 +22,23 @@ export const onlyResponding = (by: string) =>
   routes.map(([node, scheme]) => `${node} ${scheme} ${by}`).toSorted();
 export const untilBothRespond = async () =>
   expect.poll(() => sampleResponders(6), { timeout: 20_000, interval: 100 }).toEqual(bothResponding);
+
+/**
+ * Starts four slow requests and returns their pending responses. Each request reaches a server
+ * before the next one starts, so round-robin spreads them over both nodes, and all are in flight.
+ */
+export async function startSlowRequests(
+  send: (path: string, index: number) => Promise<string>,
+): Promise<Promise<string>[]> {
+  const responses: Promise<string>[] = [];
+  for (let index = 0; index < 4; index += 1) {
+    const before = slowRequestsReceived;
+    // The request takes longer than HAProxy needs to detect a lost node.
+    responses.push(send('/after/6000', index));
+    await expect.poll(() => slowRequestsReceived, { timeout: 5_000, interval: 5 }).toBe(before + 1);
+  }
+  return responses;
+}
 
 /**
  * Sends requests continuously through each node and scheme. `stop` returns the number of requests

@@ -5,6 +5,7 @@ import {
   onlyResponding,
   sampleResponders,
   startClients,
+  startSlowRequests,
   untilBothRespond,
 } from './balance-clients.ts';
 import {
@@ -19,22 +20,19 @@ import {
 
 useBalance();
 
-/** A request that takes longer than HAProxy needs to detect a lost node. */
-const SLOW_PATH = '/after/6000';
-
 /**
  * Starts slow requests that are spread over both nodes, on new and keep-alive connections and over
  * HTTP/1.1 and HTTP/2. Returns a function that waits for them and lists the responding nodes for
  * each kind of connection.
  */
-async function startSlowRequests() {
+async function startRequestsOfEachKind() {
   const keepAliveClients = Array.from({ length: 4 }, () => keepAliveClient('n1'));
   for (const { get: first } of keepAliveClients) await first();
   const pending: Record<string, Promise<string>[]> = {
-    http: keepAliveClients.map(() => requestVia('n1', 'http', SLOW_PATH)),
-    https: keepAliveClients.map(() => requestVia('n1', 'https', SLOW_PATH)),
-    h2: keepAliveClients.map(() => requestViaHttp2('n1', SLOW_PATH)),
-    keepAlive: keepAliveClients.map((client) => client.get(SLOW_PATH)),
+    http: await startSlowRequests((path) => requestVia('n1', 'http', path)),
+    https: await startSlowRequests((path) => requestVia('n1', 'https', path)),
+    h2: await startSlowRequests((path) => requestViaHttp2('n1', path)),
+    keepAlive: await startSlowRequests((path, index) => keepAliveClients[index].get(path)),
   };
   return async () => {
     const responders: Record<string, string[]> = {};
@@ -54,7 +52,7 @@ afterEach(async () => {
 describe('in-flight requests to an app on two nodes', () => {
   it('finish on a node that is removed from load balancing, while new requests go to the other node', async () => {
     await untilBothRespond();
-    const slowResponders = await startSlowRequests();
+    const slowResponders = await startRequestsOfEachKind();
     await apply({ n2: { out: 'leaving' } });
     // The delay is intended: after it, every HAProxy has checked the node, as in the `balance`
     // step.
@@ -68,7 +66,7 @@ describe('in-flight requests to an app on two nodes', () => {
   it('finish if both nodes respond slowly to checks, and both nodes still receive new requests', async () => {
     await untilBothRespond();
     for (const name of both) checkDelayMs[name] = 1_500;
-    const slowResponders = await startSlowRequests();
+    const slowResponders = await startRequestsOfEachKind();
     const clients = startClients();
     await pause(4_000); // The delay is intended: it is longer than HAProxy needs to detect a lost node.
     const { failures } = await clients.stop();

@@ -52,6 +52,9 @@ export const checkDelayMs: Record<Name, number> = { n1: 0, n2: 0 };
 /** The nodes whose servers have received `/end`, in order. */
 export const receivedEnd: Name[] = [];
 
+/** How many requests for `/after/MS` the servers have received. */
+export let slowRequestsReceived = 0;
+
 /**
  * Creates a server that responds with its node's name. `/after/4000` responds after 4 s, and `/end`
  * destroys the connection.
@@ -63,6 +66,7 @@ const newServer = (name: Name) =>
       socket.destroy();
       return;
     }
+    if (url.startsWith('/after/')) slowRequestsReceived += 1;
     const delayMs = method === 'HEAD' ? checkDelayMs[name] : Number(/^\/after\/(\d+)$/.exec(url)?.[1] ?? 0);
     setTimeout(() => response.end(name), delayMs);
   });

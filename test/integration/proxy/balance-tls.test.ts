@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
-import { schemes, startClients } from './balance-clients.ts';
+import { schemes, startClients, startSlowRequests } from './balance-clients.ts';
 import {
   apply,
   both,
@@ -68,7 +68,7 @@ describe('a node without a certificate', () => {
 
   it('stops serving HTTPS only for the host whose certificate is missing, and finishes in-flight requests', async () => {
     await expectResponders(FIRST, all);
-    const slowRequests = Array.from({ length: 4 }, () => requestVia('n1', 'https', '/after/6000'));
+    const slowRequests = await startSlowRequests((path) => requestVia('n1', 'https', path));
     const clients = startClients();
     await apply({}, withSecondHost());
     await expect.poll(() => isUpOn('n1', 'https'), { timeout: 20_000 }).toBe(true);
