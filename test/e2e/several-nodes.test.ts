@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { Problem } from '../../src/lib/problem.ts';
+import { balancedBackend } from '../../src/render/haproxy/balance.ts';
 import { waitUntilIdle } from './moves.ts';
 import {
   covey,
@@ -102,6 +103,16 @@ async function imageOn(node: string): Promise<string> {
 
 async function hasImage(node: string, id: string): Promise<boolean> {
   return (await lab.exec(node, ['docker', 'image', 'inspect', id])).exitCode === 0;
+}
+
+/** Returns the status that a node's HAProxy has for `server` in the app's HTTP backend. */
+async function serverStatus(node: string, server: string): Promise<string | undefined> {
+  const script = `require('net').connect('/run/covey/haproxy.sock').end('show stat\\n').pipe(process.stdout)`;
+  const stats = await must(node, 'docker', 'exec', 'covey-peer', 'node', '-e', script);
+  const row = stats
+    .split('\n')
+    .find((line) => line.startsWith(`${balancedBackend(app.name)}-http,${server},`));
+  return row?.split(',')[17];
 }
 
 beforeAll(async () => {
@@ -223,10 +234,12 @@ describe('a service with `covey.nodes: all`', () => {
 
   it('is served by the other nodes if the master’s container is missing, and a deploy recreates it', async () => {
     await must('node1', 'docker', 'rm', '-f', `${app.project}-web-1`);
+    // HAProxy closes the connections to a node when it marks the node down, which fails their requests.
     await eventually(
-      () => servedReleases(),
-      (found) => `${found}` === '200 two',
+      () => Promise.all(NODES.map((node) => serverStatus(node, 'node1'))),
+      (statuses) => statuses.every((status) => status === 'DOWN'),
     );
+    expect(await servedReleases()).toEqual(['200 two']);
     await publishOn('all', 'three');
     expect(await deployUnderTraffic('node1')).toMatchObject({ exitCode: 0 });
     await expectOn(NODES);
