@@ -1,5 +1,7 @@
 // The routes follow the records in Consul, also if these are edited manually or a proxy or a peer crashes.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { haproxyCommand } from './haproxy.ts';
 import { waitUntilIdle } from './moves.ts';
 import { waitForPeer } from './peer-settings.ts';
 import {
@@ -133,13 +135,7 @@ describe('a proxy that crashes', () => {
 describe('nodes that disagree about an app’s master', () => {
   /** Edits the domain map of a node's HAProxy to simulate an outdated view of the records. */
   const setRoute = (node: NodeName, host: string, backend: string) =>
-    must(
-      node,
-      ...['docker', 'exec', 'covey-peer', 'node', '-e'],
-      `const socket = require('net').connect('/run/covey/haproxy.sock');
-       socket.end('set map /var/lib/covey/haproxy/domains.map ${host} ${backend}\\n');
-       socket.on('data', (data) => process.stdout.write(data));`,
-    );
+    haproxyCommand(node, `set map /var/lib/covey/haproxy/domains.map ${host} ${backend}`);
 
   it('reject a request quickly instead of forwarding it in a loop', async () => {
     await setRoute('node1', HOST, 'node-node2');

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { Problem } from '../../src/lib/problem.ts';
 import { balancedBackend } from '../../src/render/haproxy/balance.ts';
+import { haproxyCommand } from './haproxy.ts';
 import { waitUntilIdle } from './moves.ts';
 import {
   covey,
@@ -107,8 +108,7 @@ async function hasImage(node: string, id: string): Promise<boolean> {
 
 /** Returns the status that a node's HAProxy has for `server` in the app's HTTP backend. */
 async function serverStatus(node: string, server: string): Promise<string | undefined> {
-  const script = `require('net').connect('/run/covey/haproxy.sock').end('show stat\\n').pipe(process.stdout)`;
-  const stats = await must(node, 'docker', 'exec', 'covey-peer', 'node', '-e', script);
+  const stats = await haproxyCommand(node, 'show stat');
   const row = stats
     .split('\n')
     .find((line) => line.startsWith(`${balancedBackend(app.name)}-http,${server},`));
