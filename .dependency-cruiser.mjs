@@ -107,6 +107,7 @@ const purePackages = [
 /** The pure modules that `web` may import. */
 const browserSafe = [
   'app/settings/name',
+  'app/settings/service-variables',
   'config/cluster-keys',
   'lib/bytes',
   'lib/catalog',

@@ -1,7 +1,12 @@
 import { appModelOf } from '../app/model.ts';
 import type { Member } from '../consul/members.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { APP_SETTINGS_CAPABILITY, type Fact, TEMPLATES_CAPABILITY } from '../observed/facts.ts';
+import {
+  APP_SETTINGS_CAPABILITY,
+  type Fact,
+  SERVICE_VARIABLES_CAPABILITY,
+  TEMPLATES_CAPABILITY,
+} from '../observed/facts.ts';
 import { publishedFactsOf } from '../observed/node-facts.ts';
 import { isWildcardHost } from '../render/wildcards.ts';
 import type { NodeGossip } from './node-gossip.ts';
@@ -112,4 +117,18 @@ export function assertTemplatesSupported(nodes: readonly ReportedPeer[]): void {
     throw new CoveyError('refused', `A template needs a newer version of covey on ${older.join(', ')}.`, {
       hint: 'Finish the upgrade of the cluster.',
     });
+}
+
+/**
+ * Checks that every node passes service variables on. An older one would start the app without them.
+ * @throws CoveyError `refused`, naming the nodes
+ */
+export function assertServiceVariablesSupported(nodes: readonly ReportedPeer[]): void {
+  const older = nodesWithout(SERVICE_VARIABLES_CAPABILITY, nodes);
+  if (older.length > 0)
+    throw new CoveyError(
+      'refused',
+      `A variable for one service needs a newer version of covey on ${older.join(', ')}.`,
+      { hint: 'Finish the upgrade of the cluster.' },
+    );
 }

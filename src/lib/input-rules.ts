@@ -32,6 +32,9 @@ export const isHiddenInputName = (name: string): boolean => /PASS|SECRET|TOKEN|K
 export const isVariableName = (name: string): boolean =>
   /^[\p{L}\p{N}_.[\]-]{1,128}$/u.test(name) && !name.startsWith(INTERNAL_VARIABLE_PREFIX);
 
+/** The name of a service in a compose file. */
+export const SERVICE_NAME = /^[\w.-]{1,200}$/;
+
 /** Follows Docker's rule. Such a name is safe as a file name and in a Consul key. */
 export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 

@@ -55,6 +55,9 @@ export const OFFLINE_PREVIEW_CAPABILITY = 'offline-previews';
 /** The node sets `COVEY_DOMAIN`, which the apps from templates use. */
 export const TEMPLATES_CAPABILITY = 'templates';
 
+/** The peer passes a variable `SERVICE:NAME` to its service. */
+export const SERVICE_VARIABLES_CAPABILITY = 'service-variables';
+
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),

@@ -214,6 +214,11 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'Apply the changes': 'Appliquer les modifications',
   'Undo the change to {}': 'Annuler la modification de {}',
   'A variable replaces $NAME in the compose file.': 'Une variable remplace $NOM dans le fichier compose.',
+  'SERVICE:NAME is passed directly to one service.':
+    'SERVICE:NOM est transmise directement à un seul service.',
+  'All that refer to the variable': 'Tous ceux qui font référence à la variable',
+  'A selected service gets the variable even if the compose file does not mention it.':
+    'Le service choisi reçoit la variable même si le fichier compose ne la mentionne pas.',
   'Applying the changes…': 'Application des modifications…',
   'pending change': 'modification en attente',
   'pending changes': 'modifications en attente',

@@ -7,6 +7,7 @@ import { encodeBytesField } from './values.ts';
 
 /** A change to one variable. Only `set` uses the value. */
 export interface VariableEdit {
+  /** `SERVICE:NAME` for a variable of one service. */
   name: string;
   action: 'set' | 'generate' | 'unset';
   value: string;

@@ -1,7 +1,8 @@
 import { useState } from 'preact/hooks';
+import { joinVariableName } from '../../src/app/settings/service-variables.ts';
 import { t } from '../i18n.ts';
 import { FormDialog } from '../ui/dialog.tsx';
-import { Segmented, TextField } from '../ui/fields.tsx';
+import { Segmented, SelectField, TextField } from '../ui/fields.tsx';
 import { parseDotenv } from './dotenv.ts';
 import { DotenvField } from './dotenv-field.tsx';
 import type { VariableEdit } from './edits.ts';
@@ -22,16 +23,19 @@ export function VariableDialog({
   app,
   name,
   stored,
+  services,
   onStage,
   onClose,
-}: StagingProps & { name: string; stored: readonly string[] }) {
+}: StagingProps & { name: string; stored: readonly string[]; services: readonly string[] }) {
   const [typed, setTyped] = useState<VariableEdit>({ name, action: 'set', value: '' });
-  const exists = stored.includes(typed.name);
+  const [service, setService] = useState('');
+  const named = { ...typed, name: joinVariableName({ service, name: typed.name }) };
+  const exists = stored.includes(named.name);
   const nameError = exists ? undefined : variableNameError(typed.name);
   const valueError = typed.action === 'set' ? valueSizeError(typed.value) : undefined;
   // The peer generates a value only for a variable that has none.
   const edit: VariableEdit =
-    exists && typed.action === 'generate' ? { ...typed, action: 'set', value: randomSecret() } : typed;
+    exists && typed.action === 'generate' ? { ...named, action: 'set', value: randomSecret() } : named;
   return (
     <FormDialog
       title={name ? t('Change the variable') : t('Add a variable')}
@@ -44,14 +48,26 @@ export function VariableDialog({
       onClose={onClose}
     >
       {!name && (
-        <TextField
-          label={t('Name')}
-          example="LOG_LEVEL"
-          hint={exists && t('This name exists. Its value will be replaced.')}
-          error={typed.name && nameError}
-          value={typed.name}
-          onChange={(text) => setTyped({ ...typed, name: text.trim() })}
-        />
+        <>
+          <TextField
+            label={t('Name')}
+            example="LOG_LEVEL"
+            hint={exists && t('This name exists. Its value will be replaced.')}
+            error={typed.name && nameError}
+            value={typed.name}
+            onChange={(text) => setTyped({ ...typed, name: text.trim() })}
+          />
+          <SelectField
+            label={t('Service')}
+            options={[
+              ['', t('All that refer to the variable')],
+              ...services.map((each) => [each, each] as const),
+            ]}
+            hint={t('A selected service gets the variable even if the compose file does not mention it.')}
+            value={service}
+            onChange={setService}
+          />
+        </>
       )}
       <div>
         <Segmented

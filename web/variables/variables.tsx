@@ -26,7 +26,7 @@ export function VariablesSection({ app, settings }: { app: App; settings: Settin
   const [dialog, open] = useDialogSlot();
   const stored = settings.variables.map(({ name }) => name);
   const staging = { app: app.name, onStage: (added: VariableEdit[]) => replace(mergeEdits(edits, added)) };
-  const edit = (name: string) => open(VariableDialog, { ...staging, name, stored });
+  const edit = (name: string) => open(VariableDialog, { ...staging, name, stored, services: app.services });
   const apply = () =>
     open(OperationDialog, {
       title: t('Apply the changes'),
@@ -62,7 +62,7 @@ export function VariablesSection({ app, settings }: { app: App; settings: Settin
   return (
     <Section
       title={t('Variables')}
-      description={`${t('A variable replaces $NAME in the compose file.')} ${t('Values are stored encrypted and are never shown.')}`}
+      description={`${t('A variable replaces $NAME in the compose file.')} ${t('SERVICE:NAME is passed directly to one service.')} ${t('Values are stored encrypted and are never shown.')}`}
       actions={
         canEdit && (
           <>

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { COMMIT_HASH, TEMPLATE_NAME } from '../../lib/input-rules.ts';
+import { COMMIT_HASH, SERVICE_NAME, TEMPLATE_NAME } from '../../lib/input-rules.ts';
 import { normaliseRepo } from '../identity.ts';
 import { isPushedRepo } from '../pushed.ts';
 import { domainAddress, formatDomain, parseDomain } from './domain.ts';
@@ -61,7 +61,6 @@ const MAX_COUNTS = {
 } as const;
 const MAX_PATH_CHARS = 500;
 
-const SERVICE_NAME = /^[\w.-]{1,200}$/;
 /** Compose's rule for profile names, which also accepts `*` for all profiles. */
 const PROFILE = /^([A-Za-z0-9][\w.-]{0,99}|\*)$/;
 

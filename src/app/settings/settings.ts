@@ -65,7 +65,7 @@ const variablesSchema = z.looseObject({
   version: z.string(),
   /**
    * `file` is the env file that a variable came from, relative to the root of the source. It is
-   * empty for a variable that was set by name.
+   * empty for a variable that was set by name. The `name` of a service variable is `SERVICE:NAME`.
    */
   names: z.array(z.looseObject({ name: z.string(), file: z.string() })),
 });

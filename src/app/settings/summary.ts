@@ -109,7 +109,7 @@ export const appSummarySchema = z.object({
   differences: listOf(differenceSchema),
   /** The variables for which Compose would consult the shell. */
   usedVariables: listOf(z.string()),
-  /** The variables that are set by name, and that reach no service. */
+  /** The variables that are set by name, and that reach no service, each as `[SERVICE:]NAME`. */
   unusedVariables: listOf(z.string()),
   questions: listOf(questionSchema),
   /** The variables that have no value and no default. */

@@ -2,9 +2,16 @@ import { posix } from 'node:path';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { INTERNAL_VARIABLE_PREFIX, isVariableName, MAX_VARIABLE_BYTES } from '../../lib/input-rules.ts';
+import {
+  isFullVariableName,
+  isServiceVariable,
+  joinVariableName,
+  splitVariableName,
+} from './service-variables.ts';
 
 /** A variable of an app with its value. Values exist only in memory and in encrypted form. */
 export interface AppVariable {
+  /** `SERVICE:NAME` for a service variable, which is always set by name. */
   name: string;
   value: string;
   /** The env file that it came from, relative to the root of the source. Empty if set by name. */
@@ -71,15 +78,27 @@ export function changeVariables(
 /** A new preview gets the value of its original's `COVEY_PREVIEW_NAME` as `NAME`. */
 export const PREVIEW_VARIABLE_PREFIX = 'COVEY_PREVIEW_';
 
+/** Whether `[SERVICE:]NAME` is a value for previews. */
+export const isPreviewVariable = (fullName: string): boolean =>
+  splitVariableName(fullName).name.startsWith(PREVIEW_VARIABLE_PREFIX);
+
 /** Returns the changes that give a new preview the values that its original has for previews. */
 export function previewVariableChanges(original: readonly AppVariable[]): RequestedVariableChanges {
   // A variable that is set by name comes last, and so replaces one from a file.
   const values = new Map(
     original
-      .filter(({ name }) => name.startsWith(PREVIEW_VARIABLE_PREFIX))
+      .filter(({ name }) => isPreviewVariable(name))
       .toSorted((one, other) => Number(one.file === '') - Number(other.file === ''))
-      .map(({ name, value }) => [name.slice(PREVIEW_VARIABLE_PREFIX.length), value]),
+      .map(({ name: fullName, value }) => {
+        const { service, name } = splitVariableName(fullName);
+        return [joinVariableName({ service, name: name.slice(PREVIEW_VARIABLE_PREFIX.length) }), value];
+      }),
   );
+  // A service that has its own variable in the original gets the preview's value in the same way.
+  for (const { name } of original) {
+    const value = values.get(name) ?? values.get(splitVariableName(name).name);
+    if (value !== undefined) values.set(name, value);
+  }
   const set = [...values].map(([name, value]) => ({ name, value }));
   // A service receives a variable of its `env_file` only if that file has the name.
   const files = [...new Set(original.flatMap(({ file }) => file || []))].map((path) => ({
@@ -89,9 +108,16 @@ export function previewVariableChanges(original: readonly AppVariable[]): Reques
   return { files, unset: [], set, generate: [] };
 }
 
-/** Returns the variables of one env file by name. An empty `file` selects those set by name. */
+/**
+ * Returns the variables of one env file by name. An empty `file` selects those that are set by name
+ * for the whole app.
+ */
 export const variablesOfFile = (variables: readonly AppVariable[], file: string): Map<string, string> =>
-  new Map(variables.flatMap((each) => (each.file === file ? [[each.name, each.value] as const] : [])));
+  new Map(
+    variables
+      .filter((each) => each.file === file && !isServiceVariable(each.name))
+      .map(({ name, value }) => [name, value]),
+  );
 
 const keyOf = ({ file, name }: AppVariable): string => `${file}\0${name}`;
 
@@ -99,7 +125,7 @@ const quoted = (text: string): string => JSON.stringify(text.slice(0, 200));
 
 function toVariable({ name, value }: NamedValue, file: string): AppVariable {
   const origin = file === '' ? '' : ` in ${file}`;
-  if (!isVariableName(name)) {
+  if (!(file === '' ? isFullVariableName(name) : isVariableName(name))) {
     // Text after "=" would be a value, which an error must not contain.
     const shown = quoted(name.replace(/=.*/s, '=…'));
     throw new CoveyError('invalid', `${shown}${origin} is not a valid variable name.`, {

@@ -13,8 +13,9 @@ import { parseAssignment, toRequestVariables } from './variable-arguments.ts';
 
 const help = `
 covey stores variables encrypted, and never shows their values. They fill
-\${NAME} in the compose file. Each change deploys the app's running commit with
-the new values. It creates a release, so \`covey rollback --code-only\` undoes it.
+\${NAME} in the compose file. SERVICE:NAME is passed directly to one service.
+Each change deploys the app's running commit with the new values. It creates a
+release, so \`covey rollback --code-only\` undoes it.
 
 Examples:
   covey env set shop LOG_LEVEL=debug
@@ -26,8 +27,12 @@ the values in .env, also at each later \`covey up\`. For a name without a value,
 covey prompts for the value or reads it from standard input, which keeps it out
 of the shell's history.
 
+NAME fills \${NAME} in the compose file. SERVICE:NAME is passed to that service,
+even if the compose file does not mention the variable or has another value.
+
 Examples:
   covey env set shop LOG_LEVEL=debug WORKERS=4
+  covey env set shop web:TZ=Europe/Paris worker:TZ=Europe/Paris
   covey env set shop SMTP_PASSWORD
   covey env set shop --generate SESSION_KEY`;
 
@@ -35,8 +40,9 @@ const removeHelp = `
 Deploys the app's running commit without these variables. The next \`covey up\`
 sets a variable again if it is still in a local env file.
 
-Example:
-  covey env remove shop LOG_LEVEL`;
+Examples:
+  covey env remove shop LOG_LEVEL
+  covey env remove shop web:TZ`;
 
 const importHelp = `
 Sets each variable of the file, as \`covey env set\` does, and deploys the app's
@@ -59,7 +65,7 @@ function setCommand(): Command {
   const command = new Command('set')
     .description('create or change variables')
     .argument('<app>', APP_HELP)
-    .argument('[variables...]', 'variables, each as NAME=VALUE or NAME')
+    .argument('[variables...]', 'variables, each as [SERVICE:]NAME[=VALUE]')
     .option(
       '--generate <name>',
       'set a variable to a random value, unless it has one (repeatable)',
@@ -93,7 +99,7 @@ function removeCommand(): Command {
   return addUpOperationFlags(new Command('remove'))
     .description('remove variables')
     .argument('<app>', APP_HELP)
-    .argument('<names...>', 'names of the variables')
+    .argument('<names...>', 'variables, each as [SERVICE:]NAME')
     .addHelpText('after', removeHelp)
     .action(async (app: string, unset: string[], _: object, command: Command) => {
       await runSettingsChange(command, app, () => ({ variables: { unset } }));

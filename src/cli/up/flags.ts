@@ -99,7 +99,7 @@ function addVariableFlags(command: Command): Command {
   return command
     .option(
       '-e, --env <name[=value]>',
-      "set a variable, by default to the shell's value (repeatable)",
+      "set NAME or SERVICE:NAME, by default to the shell's value (repeatable)",
       collect,
     )
     .option('--env-file <file>', 'set the variables of this file (repeatable)', collect)

@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { isServiceVariable, splitVariableName } from '../../app/settings/service-variables.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
 import { loadFullEnvironment, loadToolEnvironment } from '../../config/cli-environment.ts';
@@ -73,12 +74,18 @@ export function standInsFor(
 ): Pick<LocalVariables, 'standIns' | 'isIncomplete'> {
   const { known, files, generate } = local;
   const localValue = (name: string) => known.find((each) => each.name === name && each.value !== '')?.value;
+  // A project loads without its service variables, and a made-up one would replace a real value.
   const unknown = stored.filter(
     ({ name, file }) =>
-      !files.includes(file) && !known.some((each) => each.name === name && each.file === file),
+      !isServiceVariable(name) &&
+      !files.includes(file) &&
+      !known.some((each) => each.name === name && each.file === file),
   );
   const generated = generate.filter(
-    (name) => localValue(name) === undefined && !unknown.some((each) => each.name === name),
+    (name) =>
+      !isServiceVariable(name) &&
+      localValue(name) === undefined &&
+      !unknown.some((each) => each.name === name),
   );
   return {
     standIns: [...unknown, ...generated.map((name) => ({ name, file: '' }))].map(({ name, file }) => ({
@@ -112,11 +119,13 @@ async function readFlagVariables(
   { env = [], envFile = [] }: VariableFlags,
   signal: AbortSignal,
 ): Promise<AppVariable[]> {
-  const assigned = env.map(parseAssignment).map(({ name, value = loadFullEnvironment()[name] }) => {
+  const assigned = env.map(parseAssignment).map(({ name, value: written }) => {
+    const { name: shellName } = splitVariableName(name);
+    const value = written ?? loadFullEnvironment()[shellName];
     if (value !== undefined) return { name, value, file: '' };
     throw new CoveyError(
       'invalid',
-      `\`--env ${name}\` has no value, because the shell does not export ${name}.`,
+      `\`--env ${name}\` has no value, because the shell does not export ${shellName}.`,
       {
         hint: `Export the variable, or use \`--env ${name}=VALUE\` or \`--generate ${name}\`.`,
       },

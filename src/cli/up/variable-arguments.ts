@@ -1,16 +1,16 @@
 import type { Variable__Output as Variable } from '../../generated/covey/v1/Variable.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-const VARIABLE_NAME = /^[A-Za-z_][\w.-]*$/;
+const VARIABLE_NAME = /^([\w.-]+:)?[A-Za-z_][\w.-]*$/;
 
 /**
- * Splits `NAME[=VALUE]`.
+ * Splits `[SERVICE:]NAME[=VALUE]`. The service stays part of the name.
  * @throws CoveyError `invalid`, without quoting the text: it may be a value in the wrong place
  */
 export function parseAssignment(text: string): { name: string; value: string | undefined } {
   const [name = '', value] = text.split(/=(.*)/s);
   if (VARIABLE_NAME.test(name)) return { name, value };
-  throw new CoveyError('invalid', 'An argument is not a valid NAME or NAME=VALUE.', {
+  throw new CoveyError('invalid', 'An argument is not a valid NAME, NAME=VALUE or SERVICE:NAME=VALUE.', {
     hint: 'Start a name with a letter or "_". Put quotes around a value that contains spaces.',
   });
 }

@@ -5,7 +5,7 @@ import { APP_PREFIX, JOURNAL_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '
 import type { VariablesReference } from '../../app/settings/settings.ts';
 import {
   changeVariables,
-  PREVIEW_VARIABLE_PREFIX,
+  isPreviewVariable,
   previewVariableChanges,
   type RequestedVariableChanges,
   type VariableSet,
@@ -191,7 +191,7 @@ export function createAppVariables(deps: {
         }));
     },
     async copyForPreview(original, current, preview, by, signal) {
-      if (!current?.names.some(({ name }) => name.startsWith(PREVIEW_VARIABLE_PREFIX))) return undefined;
+      if (!current?.names.some(({ name }) => isPreviewVariable(name))) return undefined;
       const { variables } = await read(original, current.version, signal);
       return change(preview, undefined, previewVariableChanges(variables), by, signal);
     },

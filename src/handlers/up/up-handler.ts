@@ -8,9 +8,11 @@ import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import { hasRestrictedSite } from '../../app/settings/routes/labels/exposed.ts';
 import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
+import { isServiceVariable } from '../../app/settings/service-variables.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
 import {
+  assertServiceVariablesSupported,
   assertSettingsSupported,
   assertTemplatesSupported,
   reportedPeers,
@@ -55,7 +57,11 @@ import {
   requestedRelease,
   requestedStop,
 } from './requested-settings.ts';
-import { ineffectiveVariableWarnings } from './variable-warnings.ts';
+import {
+  assertVariableServicesExist,
+  assignedVariablesOf,
+  ineffectiveVariableWarnings,
+} from './requested-variables.ts';
 
 export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'> {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
@@ -190,6 +196,7 @@ async function completeSpec(
     ...spec,
     settings,
     review: async (record, { summary }) => {
+      assertVariableServicesExist(request, summary);
       const newHosts = record.domains.filter((host) => !existing?.record.domains.includes(host));
       const { dns, warnings } = await deps.checkNewHosts(newHosts, record);
       if (!dryRun) assertServesSites(app, record.domains, request.protect);
@@ -226,6 +233,7 @@ async function resolveUp(
   const peers = reportedPeers(deps.gossip, members);
   assertSettingsSupported(peers, records);
   if (settings.source?.kind === 'upload' && settings.source.template) assertTemplatesSupported(peers);
+  if (assignedVariablesOf(request).some(isServiceVariable)) assertServiceVariablesSupported(peers);
   if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)

@@ -32,6 +32,7 @@ import {
   OFFLINE_PREVIEW_CAPABILITY,
   PROXY_TLS_CAPABILITY,
   REHEARSAL_CAPABILITY,
+  SERVICE_VARIABLES_CAPABILITY,
   TEMPLATES_CAPABILITY,
 } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
@@ -102,6 +103,7 @@ export function createNodeGossip(deps: {
       HOST_SITES_CAPABILITY,
       LEASE_TERMS_CAPABILITY,
       GATED_REPLICATION_CAPABILITY,
+      SERVICE_VARIABLES_CAPABILITY,
     ],
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),

@@ -136,6 +136,23 @@ test('a later covey up from a clone without .env keeps the settings and omits th
   expect(requests.at(-1)).toMatchObject({ planOnly: false, project, master: '', variables: { files: [] } });
 });
 
+test('covey up sends a service variable, and makes up no value for a stored one', async () => {
+  const dir = await createProject(FILES);
+  const settings = {
+    hasSettings: true,
+    source: { upload: 'a'.repeat(40) },
+    variables: [{ name: 'web:CONSUL_CHECK_URLS', file: '' }],
+    variablesVersion: '1',
+  };
+  const args = ['up', dir, '--yes', '--env', 'web:GREETING=a=$b', '--env', 'db:DOCKER_HOST'];
+  const { stderr, requests } = await run(args, { app: { name: 'shop' }, settings });
+  expect(stderr).toBe('');
+  expect(requests.at(-1)?.variables?.set).toEqual([
+    { name: 'web:GREETING', value: Buffer.from('a=$b') },
+    { name: 'db:DOCKER_HOST', value: Buffer.from('unix:///nowhere.sock') },
+  ]);
+});
+
 test('a later covey up does not repeat the warnings about its upload', async () => {
   const dir = await createProject({
     ...FILES,

@@ -97,6 +97,27 @@ test('applies several edits of variables in one operation, and keeps them if it 
   await page.waitForSelector('main .alert', { hidden: true });
 });
 
+test('adds a variable for one service', async () => {
+  const { page, fill, click, submit, shows, sent } = await openPage(
+    `#/app/${app}/variables`,
+    undefined,
+    ({ apps }) =>
+      void Object.assign(apps.find(({ name }) => name === app) ?? {}, { services: ['db', 'web'] }),
+  );
+  await click('Add a variable');
+  await fill('Name', 'LOG_LEVEL');
+  await shows('This name exists.');
+  await page.select('dialog select', 'web');
+  await shows(`covey env set ${app} web:LOG_LEVEL`);
+  expect(await page.content()).not.toContain('This name exists.');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await click('Generate');
+  await submit('Add to the changes');
+  await click('Apply the changes');
+  await submit('Apply and deploy');
+  expect(sent.Up).toMatchObject({ variables: { set: [], generate: ['web:LOG_LEVEL'], unset: [] } });
+});
+
 test('shows the state of each domain, and changes domains and their protection', async () => {
   const { page, click, submit, shows, sent } = await openPage(`#/app/${app}/domains`);
   for (const text of ['web:8080', 'No DNS record', 'Example CA', 'Retry the order']) await shows(text);

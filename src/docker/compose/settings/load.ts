@@ -30,6 +30,7 @@ import { parseEnvText, readEnvText } from './parse-env.ts';
 import { createValueRedactor } from './redact.ts';
 import { type ProjectScan, scanProject } from './scan.ts';
 import { withScratchDirectory } from './scratch.ts';
+import { missingServiceFindings, withServiceVariables } from './service-environment.ts';
 import { findSourceDifferences } from './source-differences.ts';
 import { collectMountFacts, missingFileProblems } from './source-facts.ts';
 import { findUnusedVariables } from './unused-variables.ts';
@@ -112,7 +113,8 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
       ],
       () => loadThroughView(source, { scan, envFiles, storedFiles }, profiles),
     );
-    const model = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
+    const filled = fillSources(withoutActiveProfiles(declared, scan.profiles), scan.values);
+    const model = withServiceVariables(filled, variables);
     const findings = [
       variableFindings(model, {
         exampleFile,
@@ -122,12 +124,13 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
         variables,
       }),
       envFileFindings(model, source, { scan, envFiles, absent }),
+      missingServiceFindings(release.app, variables, scan.services),
       {
         problems: fileProblems,
         warnings: buildWarnings,
         differences: await findSourceDifferences(model, scan, source),
         unusedVariables: await findUnusedVariables(
-          { declared, model, scan, envFiles },
+          { declared, model: filled, scan, envFiles },
           { root, settings, variables },
         ),
       },

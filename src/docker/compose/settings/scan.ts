@@ -49,6 +49,8 @@ export interface ProjectScan {
   /** The active profiles, and all that services name. */
   profiles: string[];
   declaredProfiles: Set<string>;
+  /** The names of the services, including those of inactive profiles. */
+  services: Set<string>;
   /** The variables that fill `${…}`. */
   values: ReadonlyMap<string, string>;
   /** The text of every compose file, including those of `include` and `extends`. */
@@ -97,6 +99,7 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
     composeFiles,
     profiles: [],
     declaredProfiles: new Set(),
+    services: new Set(),
     values,
     texts: new Map(),
     envFiles: [{ file: dotEnv, isRequired: false }],
@@ -145,6 +148,7 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
   }
 
   async function scanService(name: string, service: YamlNode, scope: Scope, own: YamlNode): Promise<void> {
+    scan.services.add(name);
     const fields = entriesOf(service);
     const extended = fields.get('extends');
     if (extended) await scanExtended(name, extended, scope, own);

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { NODE_VARIABLES } from '../../../app/definition/interpolation.ts';
 import { DOMAIN_VARIABLE } from '../../../app/settings/domain.ts';
 import type { ProjectModel } from '../../../app/settings/model.ts';
+import { splitVariableName } from '../../../app/settings/service-variables.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import type { SummaryDifference } from '../../../app/settings/summary.ts';
 import { type AppVariable, PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
@@ -117,7 +118,7 @@ export function variableFindings(
   const inCommands = stored.filter(({ keys }) => keys[0] === 'x-covey' && keys.includes('command'));
   const inRoutes = [
     ...stored.filter(({ keys }) => keys[2] === 'environment' && RECORDED_VARIABLES.includes(keys[3] ?? '')),
-    ...variables.filter(({ name }) => RECORDED_VARIABLES.includes(name)),
+    ...variables.filter(({ name }) => RECORDED_VARIABLES.includes(splitVariableName(name).name)),
   ];
   const valueless = Object.values(model.services).flatMap(({ environment }) =>
     Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [{ name }] : [])),

@@ -5,7 +5,7 @@ import { describePreview, prefixedHosts, previewCodeOf } from '../../../app/prev
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { changeSettings } from '../../../app/settings/change.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
-import { PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
+import { isPreviewVariable, PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import { type AppRecords, appNotFoundError, type ExistingRecord, findApp } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
@@ -146,7 +146,7 @@ async function inheritedSettings(
     signal,
   );
   const withheld = [...new Set(current?.names.map((each) => each.name))].filter(
-    (each) => !each.startsWith(PREVIEW_VARIABLE_PREFIX) && !variables?.names.some((own) => own.name === each),
+    (each) => !isPreviewVariable(each) && !variables?.names.some((own) => own.name === each),
   );
   if (withheld.length > 0) {
     const warning = createWarning('variable-unset', {

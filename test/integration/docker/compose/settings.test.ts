@@ -1,9 +1,12 @@
 import { chmod, readdir, readFile, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { limitsSchema } from '../../../../src/access/people.ts';
 import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { summaryOf } from '../../../../src/app/settings/summary.ts';
 import type { AppVariable } from '../../../../src/app/settings/variables.ts';
+import { validateTenantRelease } from '../../../../src/app/tenant/validate.ts';
+import { openCheckout } from '../../../../src/docker/compose/checkout.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
 import { listEnvFiles, readEnvFile, readProjectVariables } from '../../../../src/docker/compose/env-files.ts';
 import { writeReleaseSettings } from '../../../../src/docker/compose/release-settings.ts';
@@ -123,6 +126,58 @@ configs: { text: { environment: CONFIG } }
     const stored = hasDotEnv ? [{ name: 'OTHER', value: '1', file: '.env' }] : [];
     const source = { kind: 'upload', commit: 'a'.repeat(40), env_in_builds: true };
     expect(await unusedOf(['NAME'], stored, { source })).toEqual(unused);
+  });
+});
+
+describe("a service's variable", () => {
+  const named = (values: Record<string, string>) =>
+    Object.entries(values).map(([name, value]) => ({ name, value, file: '' }));
+
+  it('replaces every other value in that service, and reaches nothing else', async () => {
+    const shared = `image: x, env_file: .env, environment: { FIXED: file, FILLED: "\${FILLED:-default}" }`;
+    await write('compose.yml', `services: { web: { ${shared} }, db: { ${shared} } }`);
+    const variables = named({
+      NAMED: 'app',
+      ...Object.fromEntries(['NAMED', 'FIXED', 'FILLED', 'NEW'].map((name) => [`web:${name}`, 'own'])),
+      'web:COVEY_PREVIEW_NEW': 'preview',
+    });
+    const { model, summary } = await loadLocally({}, { variables });
+    expect(model.services.web.environment).toEqual({ NAMED: 'own', FIXED: 'own', FILLED: 'own', NEW: 'own' });
+    expect(model.services.db.environment).toEqual({ NAMED: 'app', FIXED: 'file', FILLED: 'default' });
+    expect(summary).toMatchObject({ problems: [], unusedVariables: [] });
+  });
+
+  it('causes a warning if the project does not have the service, even in an inactive profile', async () => {
+    await write('compose.yml', 'services: { web: { image: x }, tool: { image: x, profiles: [tools] } }');
+    const { model, summary } = await loadLocally({}, { variables: named({ 'old:A': '1', 'tool:A': '1' }) });
+    expect(Object.keys(model.services)).toEqual(['web']);
+    expect(summary).toMatchObject({ problems: [], unusedVariables: ['old:A'] });
+    expect(summary?.warnings?.filter(({ reason }) => reason === 'variable-unused')).toMatchObject([
+      { subject: 'old:A', fix: expect.stringContaining('`covey env remove shop old:A`') },
+    ]);
+  });
+
+  it.each([
+    ['CADDYFILE', 'https://bank.lab {\n  reverse_proxy $CONTAINER:80\n}', 'bank.lab'],
+    [
+      'HAPROXY',
+      'db: { frontend: { mode: tcp, bind: ["*:5432"] }, backends: [{ ct: $CONTAINER, port: 1 }] }',
+      '5432',
+    ],
+    ['CONSUL_CHECK_URLS', 'https://bank.lab/', 'bank.lab'],
+  ])("%s is subject to a tenant's limits, and is reported as unencrypted", async (name, value, rejected) => {
+    await write('compose.yml', 'services: { web: { image: x } }');
+    const variables = named({ [`web:${name}`]: value });
+    const { model, summary } = await loadLocally({}, { variables, owner: 'anna' });
+    const limits = limitsSchema.parse({ domains: ['*.anna.lab'] });
+    const { refusals } = await validateTenantRelease(
+      openCheckout(dir, async () => model),
+      { limits, project, releaseDir: dir, driver: 'ours', taken: [], settings: settingsOf() },
+    );
+    expect(refusals.map(({ what }) => what)).toContainEqual(expect.stringContaining(rejected));
+    expect(summary?.warnings).toContainEqual(
+      expect.objectContaining({ reason: 'variable-visible', subject: `web:${name}` }),
+    );
   });
 });
 

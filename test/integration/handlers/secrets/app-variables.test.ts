@@ -132,6 +132,7 @@ it('variables reach containers unchanged by every route, and appear in no file, 
     VALUELESS: AWKWARD,
     LD_PRELOAD: `/${MARK}.so`,
     PATH: '/bin',
+    'other:OWN': AWKWARD,
   });
   const first = await variables.change({ app }, undefined, { ...NO_CHANGES, files, set }, 'alice', signal);
   const dir = await createRelease('1', first);
@@ -160,7 +161,8 @@ it('variables reach containers unchanged by every route, and appear in no file, 
   expect(await readInContainer('/dot.env')).toContain(`\nSHARED=${MARK}-1\n`);
   expect(await readInContainer('/conf/raw.env')).toContain(`RAW=" ${MARK}`);
   const other = await inspect(`${app}-other-1`);
-  expect(other.env).toMatchObject({ SHARED: `${MARK}-2`, OVERRIDDEN: `${MARK}-name` });
+  expect(other.env).toMatchObject({ SHARED: `${MARK}-2`, OVERRIDDEN: `${MARK}-name`, OWN: AWKWARD });
+  expect(JSON.stringify([web.env, await readInContainer('/dot.env')])).not.toContain('OWN');
   expect(other.env).not.toHaveProperty('VALUELESS');
   expect(other.config.Cmd.slice(-2)).toEqual([`${MARK} a`, 'b']);
 

@@ -35,7 +35,10 @@ it.each([[{ data: ['./a'], cache: ['./a'] }], [{ publish: [22], unpublish: [22] 
 
 it('a value may contain "=", and an invalid argument is not quoted in the error', () => {
   expect(parseAssignment('URL=a=b')).toEqual({ name: 'URL', value: 'a=b' });
-  expect(() => parseAssignment('hunter 2!')).toThrow(/^An argument is not a valid NAME or NAME=VALUE\.$/);
+  expect(parseAssignment('web:URL=a:b')).toEqual({ name: 'web:URL', value: 'a:b' });
+  expect(() => parseAssignment('hunter 2!')).toThrow(
+    /^An argument is not a valid NAME, NAME=VALUE or SERVICE:NAME=VALUE\.$/,
+  );
 });
 
 const password = { name: 'PASSWORD', file: '.env' };

@@ -62,12 +62,23 @@ it('generates a value only for a variable that has none or an empty one', async 
   expect(await change(first, changes)).toBe(first);
 });
 
+it("a service's variable is set, generated and removed independently of the app's variable", async () => {
+  const { change, read } = cluster();
+  const first = await change(undefined, { set: pairs({ A: '1', 'web:A': '2' }), generate: ['db:A'] });
+  expect(await read(first)).toEqual([':A=1', expect.stringMatching(/^:db:A=\w{32}$/), ':web:A=2']);
+  expect(await read(await change(first, { unset: ['A', 'db:A'] }))).toEqual([':web:A=2']);
+});
+
 const many = (count: number, value: string) =>
   Array.from({ length: count }, (_, index) => ({ name: `V${index}`, value }));
 
 it.each([
   ['a name with a value', { set: pairs({ 'A=horse': '' }) }, 'not a valid variable name'],
   ['a reserved name', { generate: ['COVEY_INTERNAL_A'] }, 'not a valid variable name'],
+  ['a reserved name for a service', { generate: ['web:COVEY_INTERNAL_A'] }, 'not a valid variable name'],
+  ['an empty service', { generate: [':A'] }, 'not a valid variable name'],
+  ['two services', { generate: ['web:db:A'] }, 'not a valid variable name'],
+  ['a service in an env file', dotEnv({ 'web:A': 'horse' }), 'not a valid variable name'],
   ['a NUL byte', { set: pairs({ A: 'horse\0' }) }, 'NUL'],
   ['invalid UTF-8', { set: pairs({ A: Buffer.from([0xff]) }) }, 'UTF-8'],
   ['a large value', { set: many(1, 'x'.repeat(65_537)) }, '64 KiB'],
@@ -118,6 +129,19 @@ it('gives a preview only the values that are meant for previews, in the files of
   expect(await read(copy, preview.app)).toEqual([':BANNER=on', ':PASSWORD=test', 'db.env:PASSWORD=test']);
   const plain = await change(undefined, dotEnv({ PASSWORD: 'live' }));
   expect(await variables.copyForPreview(holder, plain, preview, 'alice', signal)).toBeUndefined();
+});
+
+it.each([
+  [{}, undefined],
+  [{ COVEY_PREVIEW_KEY: 'test' }, [':KEY=test', ':web:KEY=test']],
+  [{ 'web:COVEY_PREVIEW_BANNER': 'on' }, [':web:BANNER=on']],
+  [{ COVEY_PREVIEW_KEY: 'test', 'web:COVEY_PREVIEW_KEY': 'own' }, [':KEY=test', ':web:KEY=own']],
+])("replaces a service's variable in a preview, if the app has %j", async (values, expected) => {
+  const { variables, change, read } = cluster();
+  const original = await change(undefined, { set: pairs({ 'web:KEY': 'live', ...values }) });
+  const preview = { app: 'shop_cart.12345' };
+  const copy = await variables.copyForPreview(holder, original, preview, 'alice', signal);
+  expect(await read(copy, preview.app)).toEqual(expected);
 });
 
 it('a value differs only if the version has other values for its name, which are not empty', async () => {

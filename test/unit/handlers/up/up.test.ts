@@ -185,13 +185,18 @@ describe('Up', () => {
     expect(plan?.steps?.map(({ node }) => node)).toContain('n2');
   });
 
+  const services = ['db', 'web'].map((name) => ({ name, image: name, built: false }));
+
   test.each([
-    [{ set: ['OPEN', 'USED'] }, /^No service uses the variable OPEN,.*`OPEN: \$\{OPEN\}`/],
+    [
+      { set: ['OPEN', 'USED'] },
+      /^No service uses the variable OPEN,.*`covey env set shop SERVICE:OPEN`.*db, web/,
+    ],
     [{ generate: ['OPEN'] }, /^No service uses the variable OPEN,/],
     [{ unset: ['PASSWORD', 'PASWORD'] }, /^shop has no variable PASWORD,.*`covey env list shop`/],
   ])('warns each time about the variables of %j that have no effect', async (names, expected) => {
     const { set, generate, unset } = { set: [], generate: [], unset: [], ...names };
-    const cluster = createCluster({ shop }, { summary: { unusedVariables: ['EARLIER', 'OPEN'] } });
+    const cluster = createCluster({ shop }, { summary: { services, unusedVariables: ['EARLIER', 'OPEN'] } });
     const messages = await cluster.up({
       variables: { files: [], set: set.map((name) => ({ name, value: Buffer.from('1') })), generate, unset },
     });
@@ -201,6 +206,43 @@ describe('Up', () => {
       expect.stringMatching(expected),
     ]);
     expect(acceptWarnings(warnings)).toEqual([]);
+  });
+
+  describe("a service's variable", () => {
+    const capabilities = ['service-variables'];
+    const generating = (name: string) => ({ variables: { files: [], set: [], unset: [], generate: [name] } });
+
+    test('is rejected while a node would not pass it to the service', async () => {
+      const cluster = createCluster({ shop });
+      await expect(cluster.up(generating('web:KEY'))).rejects.toMatchObject({
+        code: 'refused',
+        message: expect.stringContaining('n1, n2, n3'),
+      });
+      expect(cluster.locked).toEqual([]);
+    });
+
+    test('is rejected if the request names an unknown service, but not if an earlier one did', async () => {
+      const summary = { services, unusedVariables: ['wbe:KEY'] };
+      const cluster = createCluster({ shop }, { capabilities, summary });
+      await expect(cluster.up(generating('wbe:KEY'))).rejects.toMatchObject({
+        code: 'not-found',
+        message: expect.stringContaining('no service wbe'),
+        hint: expect.stringContaining('db, web'),
+      });
+      expect((await cluster.up(generating('web:KEY'))).some(({ plan }) => plan)).toBe(true);
+    });
+
+    test("causes a warning if it overrides the app's variable that a request sets", async () => {
+      const names = [{ name: 'web:KEY', file: '' }];
+      const settings = { ...shop.settings, variables: { ...variables, names } };
+      const messages = await createCluster({ shop: { ...shop, settings } }).up(generating('KEY'));
+      expect(readWarnings(Object(messages.find(({ plan }) => plan)?.plan))).toContainEqual(
+        expect.objectContaining({
+          subject: 'web:KEY',
+          fix: expect.stringContaining('env remove shop web:KEY'),
+        }),
+      );
+    });
   });
 
   const protection = [{ site: '*', id: '1' }];
