@@ -4,6 +4,7 @@ import { namedAppSource } from '../app/identity.ts';
 import { parseCoveyExtension } from '../app/settings/extension.ts';
 import { appNameFrom } from '../app/settings/name.ts';
 import { formatSize } from '../lib/bytes.ts';
+import { withStrictIndentation } from '../lib/compose-yaml.ts';
 import { CoveyError, unlessInvalid } from '../lib/errors.ts';
 import { MAX_COMPOSE_BYTES } from '../lib/input-rules.ts';
 import { isJsonObject } from '../lib/json.ts';
@@ -93,7 +94,7 @@ const needsDirectory = (message: string): CoveyError =>
 function parseYaml(text: string): unknown {
   try {
     // Only compose knows these two tags.
-    return load(text.replace(/ !(reset|override)\b/g, ' '));
+    return load(withStrictIndentation(text.replace(/ !(reset|override)\b/g, ' ')));
   } catch (cause) {
     if (!(cause instanceof YAMLException)) throw cause;
     const line = cause.mark ? ` in line ${cause.mark.line + 1}` : '';

@@ -1,6 +1,7 @@
 // A compose file as its author wrote it: with short syntax, and before interpolation.
-import { CORE_SCHEMA, load, mergeTag, YAMLException } from 'js-yaml';
+import { CORE_SCHEMA, load, mergeTag, type Schema, YAMLException } from 'js-yaml';
 import { formatSize } from '../../lib/bytes.ts';
+import { withStrictIndentation } from '../../lib/compose-yaml.ts';
 import { MAX_COMPOSE_BYTES } from '../../lib/input-rules.ts';
 import { asObject, isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { splitReferences } from '../definition/interpolation.ts';
@@ -14,21 +15,31 @@ const MAX_NESTING = 30;
 /** Compose reads these characters as line breaks, so they could hide a key from covey in a comment. */
 const AMBIGUOUS_LINE_BREAK = /[\u0085\u2028\u2029]/;
 
-/** Parses a compose file, and expands its aliases. Errors: `invalid`. */
-export function parseComposeDocument(file: string, text: string): ComposeDocument {
+/**
+ * Parses a compose file, and expands its aliases. Errors: `invalid`.
+ * @param mergesLists whether `<<` may also refer to a list, which compose rejects
+ */
+export function parseComposeDocument(
+  file: string,
+  text: string,
+  { mergesLists = false } = {},
+): ComposeDocument {
   if (Buffer.byteLength(text) > MAX_COMPOSE_BYTES)
     throw templateError(`${file} is larger than ${formatSize(MAX_COMPOSE_BYTES)}.`);
   if (AMBIGUOUS_LINE_BREAK.test(text)) throw templateError(`${file} contains a Unicode line separator.`);
-  const document = asObject(expandAliases(parseYaml(file, text)));
+  const parsed = expandAliases(
+    parseYaml(file, text, mergesLists ? CORE_SCHEMA : CORE_SCHEMA.withTags(mergeTag)),
+  );
+  const document = asObject(mergesLists ? applyMerges(parsed) : parsed);
   const services = Object.values(asObject(document.services));
   if (services.length === 0 || services.length > MAX_SERVICES || !services.every(isJsonObject))
     throw templateError(`${file} must define 1 to ${MAX_SERVICES} services.`);
   return document as ComposeDocument;
 }
 
-function parseYaml(file: string, text: string): unknown {
+function parseYaml(file: string, text: string, schema: Schema): unknown {
   try {
-    return load(text, { schema: CORE_SCHEMA.withTags(mergeTag) });
+    return load(withStrictIndentation(text), { schema });
   } catch (cause) {
     if (!(cause instanceof YAMLException)) throw cause;
     const line = cause.mark ? ` in line ${cause.mark.line + 1}` : '';
@@ -51,6 +62,18 @@ function expandAliases(document: unknown): unknown {
   return copy(document, 0);
 }
 
+/** Resolves each `<<`. A mapping that merges a list of texts becomes a list, with its own keys as `KEY=value`. */
+function applyMerges(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(applyMerges);
+  if (!isJsonObject(value)) return value;
+  const entries = Object.entries(value).map(([key, item]) => [key, applyMerges(item)]);
+  const { '<<': merged, ...own }: JsonObject = Object.fromEntries(entries);
+  const sources = itemsOf(merged);
+  if (sources.every(isJsonObject))
+    return Object.fromEntries([...sources.toReversed(), own].flatMap(Object.entries));
+  return [...sources, ...Object.entries(own).map(([key, item]) => (item === null ? key : `${key}=${item}`))];
+}
+
 /** Returns the items of a key that accepts one value or a list. */
 export const itemsOf = (value: unknown): unknown[] =>
   value === undefined || value === null ? [] : [value].flat();
@@ -64,6 +87,10 @@ export function environmentOf({ environment }: JsonObject): Record<string, strin
     entries.map(([name, value = null]) => [name, value === null ? null : String(value)]),
   );
 }
+
+/** Returns a service's labels. One without a value is empty. */
+export const labelsOf = ({ labels }: JsonObject): [name: string, value: string][] =>
+  Object.entries(environmentOf({ environment: labels })).map(([name, value]) => [name, value ?? '']);
 
 /** An item of a service's `volumes`. `source` is empty for an anonymous volume and a tmpfs. */
 export interface WrittenMount {

@@ -1,4 +1,5 @@
 import { EVENT_ID, type Event, getScalarValue, parseEvents } from 'js-yaml';
+import { withStrictIndentation } from '../../lib/compose-yaml.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** A value as written in a YAML file, with the line on which it starts. */
@@ -35,7 +36,8 @@ export class YamlLineError extends CoveyError {
  * Parses all documents of a compose file. Anything that compose could read differently is an error.
  * @throws YamlLineError
  */
-export function parseYamlNodes(source: string): YamlNode[] {
+export function parseYamlNodes(written: string): YamlNode[] {
+  const source = withStrictIndentation(written);
   const lines = [0, ...[...source.matchAll(/\n/g)].map(({ index }) => index + 1)];
   const lineOf = (offset: number): number => {
     let [low, high] = [1, lines.length];

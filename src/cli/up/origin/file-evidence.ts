@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { load, YAMLException } from 'js-yaml';
 import type { UploadOrigin } from '../../../app/settings/upload-origin.ts';
+import { withStrictIndentation } from '../../../lib/compose-yaml.ts';
 import { type FileVersions, isEdited, linesOf } from './running-files.ts';
 import { SITE_VARIABLE } from './site-variables.ts';
 
@@ -73,7 +74,7 @@ function identitiesIn(text: string): Map<string, string> {
     }
   };
   try {
-    visit([], load(text));
+    visit([], load(withStrictIndentation(text)));
   } catch (thrown) {
     // A Dockerfile, or a compose file with tags such as `!reset`, provides no identities.
     if (!(thrown instanceof YAMLException)) throw thrown;
