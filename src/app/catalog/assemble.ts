@@ -13,7 +13,10 @@ import {
   splitAtColons,
   type WrittenMount,
 } from './compose-document.ts';
-import { MAIN_HOST, withDefaults } from './expressions.ts';
+import { defaultOf } from './expressions.ts';
+import { createUrlRewriter } from './own-urls.ts';
+import { repairPostgresMount } from './services.ts';
+import { distinctSites, replaceTraefikLabels, type TemplateSite } from './sites.ts';
 import {
   type GeneratedVariable,
   quoteTemplateText,
@@ -22,16 +25,8 @@ import {
   templateError,
 } from './template.ts';
 
-/** A site of a template. `host` is an expression, and `path` is empty for the whole host. */
-export interface TemplateSite {
-  host: string;
-  path: string;
-  service: string;
-  port: number;
-}
-
 export interface ProjectParts {
-  /** Its references are already rewritten. It is changed in place. */
+  /** Its references are already rewritten. */
   document: ComposeDocument;
   sites: readonly TemplateSite[];
   /** The contents of the mounted files as expressions, by their paths from `mountedPath`. */
@@ -64,18 +59,29 @@ export function withMountSource(item: unknown, source: string): unknown {
   return `${source}:${target}${isReadOnly ? ':ro' : ''}`;
 }
 
-const defaultOf = (expression: string): string => withDefaults(expression, () => false);
+/** The parts of a compose file from which an app can learn its address. */
+const KEYS_WITH_URLS = /^(services\/[^/]+\/(environment|command|entrypoint|build\/args)|configs)(\/|$)/;
 
-export function assembleProject({ document, sites, contents, generated }: ProjectParts): TemplateProject {
-  const { version: _version, name: _name, ...project } = document;
-  const services = Object.values(project.services);
+export function assembleProject({ document, sites, generated, ...parts }: ProjectParts): TemplateProject {
   const served = distinctSites(sites);
+  const withServedUrls = createUrlRewriter(served, document.services);
+  const contents = new Map([...parts.contents].map(([path, text]) => [path, withServedUrls(text)]));
+  const {
+    version: _version,
+    name: _name,
+    ...project
+  } = mapModelStrings(document, (text, keys) =>
+    KEYS_WITH_URLS.test(keys.join('/')) ? withServedUrls(text) : text,
+  ) as ComposeDocument;
+  const services = Object.values(project.services);
   for (const [name, service] of Object.entries(project.services)) {
+    const own = served.filter((site) => site.service === name);
     // A domain that is added later then finds the port.
-    const ports = served.flatMap((site) => (site.service === name ? [site.port] : []));
+    const ports = own.map(({ port }) => port);
     if (ports.length > 0) service.expose = [...new Set([...ports, ...itemsOf(service.expose)].map(String))];
     if (service.volumes) service.volumes = itemsOf(service.volumes).map(withUsableSource);
-    dropTraefikLabels(service);
+    repairPostgresMount(service);
+    replaceTraefikLabels(service, own);
   }
   const configs = mountContentsAsConfigs(services, contents);
   const mounts = services.flatMap(({ volumes }) => itemsOf(volumes).map(parseMount));
@@ -120,37 +126,6 @@ const withoutEmptyValues = (mapping: JsonObject): JsonObject =>
       ([, value]) => typeof value !== 'object' || Object.keys(value ?? {}).length > 0,
     ),
   );
-
-/**
- * Returns one site for each address. The first site also gets the app's domain, and the first one of each
- * host also gets the whole host, unless other sites have them. Some templates name only a dashboard's path.
- */
-function distinctSites(sites: readonly TemplateSite[]): TemplateSite[] {
-  const [first] = sites;
-  const hasMain = first === undefined || sites.some(({ host }) => host === MAIN_HOST);
-  const byHost = Map.groupBy(hasMain ? sites : [{ ...first, host: MAIN_HOST }, ...sites], ({ host }) => host);
-  const whole = [...byHost.values()].flatMap((same) =>
-    same.some(({ path }) => path === '')
-      ? same
-      : same.map((site, index) => (index === 0 ? { ...site, path: '' } : site)),
-  );
-  return [...Map.groupBy(whole, ({ host, path }) => host + path).values()].flatMap((same) =>
-    same.slice(0, 1),
-  );
-}
-
-/** The labels are meant for the other tool's proxy. They stay if they restrict access, so that covey asks. */
-function dropTraefikLabels(service: JsonObject): void {
-  const { labels } = service;
-  const entries = Array.isArray(labels)
-    ? labels.map((label) => String(label).split(/=(.*)/s))
-    : Object.entries(asObject(labels));
-  const own = entries.filter(([name]) => String(name).startsWith('traefik.'));
-  if (own.length === 0 || /middleware|clientauth|clientip/i.test(JSON.stringify(own))) return;
-  service.labels = Object.fromEntries(
-    entries.filter((entry) => !own.includes(entry)).map(([name, value = '']) => [name, value]),
-  );
-}
 
 /** Repairs a source that is a variable without a value, or the name of a volume with a slash. */
 function withUsableSource(item: unknown): unknown {

@@ -98,3 +98,6 @@ export function withDefaults(expression: string, isSet: (name: string) => boolea
   });
   return parts.join('');
 }
+
+/** Returns the value of an expression if the user sets no variable. */
+export const defaultOf = (expression: string): string => withDefaults(expression, () => false);

@@ -42,6 +42,8 @@ export interface GeneratedVariable {
 export interface TemplateProject {
   files: TemplateFile[];
   generated: GeneratedVariable[];
+  /** By service, the variables that it has only because its platform passes them to every container. */
+  inherited?: ReadonlyMap<string, readonly string[]>;
 }
 
 /** What a catalog shows about a template. Every field is untrusted text. */

@@ -3,7 +3,7 @@ import { arePathsNested, subpathOf } from '../settings/data/mount-paths.ts';
 import type { Database, DatabaseMount, DataLocation } from './description.ts';
 
 /** The data directory of PostgreSQL's image up to version 17. */
-const CLASSIC_DIRECTORY = '/var/lib/postgresql/data';
+export const CLASSIC_DIRECTORY = '/var/lib/postgresql/data';
 
 /** From this version on, the image has a volume at `POSTGRES_HOME`, with a directory per version. */
 const FIRST_VERSIONED_LAYOUT = 18;

@@ -2,7 +2,6 @@
 // Variables such as SERVICE_PASSWORD_DB and SERVICE_URL_APP_3000 request values and sites.
 import { posix } from 'node:path';
 import { isJsonObject, type JsonObject } from '../../../lib/json.ts';
-import { type Reference, splitReferences } from '../../definition/interpolation.ts';
 import { escapeText, mapModelStrings } from '../../definition/model-text.ts';
 import { assembleProject, isMountedFile, mountedPath, withMountSource } from '../assemble.ts';
 import {
@@ -12,7 +11,8 @@ import {
   parseComposeDocument,
   parseMount,
 } from '../compose-document.ts';
-import { createExpander, referenceTo, substitute, withDefaults } from '../expressions.ts';
+import { createExpander, defaultOf, referenceTo, substitute } from '../expressions.ts';
+import { joinDefaultNetwork } from '../services.ts';
 import {
   type CatalogFormat,
   type GeneratedVariable,
@@ -22,6 +22,7 @@ import {
   unknownGeneratorError,
 } from '../template.ts';
 import { findCoolifySites } from './coolify-sites.ts';
+import { findCoolifyVariables, passToAllServices } from './coolify-variables.ts';
 
 const DIRECTORY = 'templates/compose';
 
@@ -46,17 +47,18 @@ export const coolifyFormat: CatalogFormat = {
 
   convert(name, files) {
     const file = files[0]?.path ?? `${name}.yaml`;
-    const written = parseComposeDocument(file, requiredText(files, file));
+    const written = parseComposeDocument(file, requiredText(files, file), { mergesLists: true });
     const contents = new Map<string, string>();
     for (const service of Object.values(written.services)) adaptService(service, contents);
     const { sites, addressOf } = findCoolifySites(written, { name, port: Number(headerOf(files).port) });
     const generated = new Map<string, GeneratedVariable>();
-    const shared = sharedValuesOf(written);
+    const variables = findCoolifyVariables(written);
+    const inherited = passToAllServices(written, variables.stored);
     const expander = createExpander();
 
     function specialValueOf(variable: string): string | undefined {
       const generator = generatorOf(variable);
-      if (generator === undefined) return addressOf(variable);
+      if (generator === undefined) return addressOf(variable) ?? serviceNamedBy(variable, written);
       if (generator.generator === 'jwt') specialValueOf(JWT_KEY);
       generated.set(variable, { name: variable, ...generator });
       return referenceTo(variable);
@@ -67,19 +69,27 @@ export const coolifyFormat: CatalogFormat = {
         const { name: variable, operator } = reference;
         const special = specialValueOf(variable);
         if (special !== undefined) return special;
-        const value = resolving.includes(variable)
-          ? undefined
-          : (ownDefaultOf(reference) ?? shared.get(variable));
+        const value = resolving.includes(variable) ? undefined : variables.valueFor(reference);
         const argument = rewrite(reference.argument, [...resolving, variable]);
-        if (operator.endsWith('-') && argument !== '') return substitute(reference, undefined, argument);
+        if (operator.endsWith('-') && value === reference.argument)
+          return substitute(reference, undefined, argument);
         return substitute(reference, value && rewrite(value, [...resolving, variable]), argument);
       });
     }
 
     const document = mapModelStrings(written, (text) => rewrite(text)) as ComposeDocument;
-    return assembleProject({ document, sites, contents, generated: [...generated.values()] });
+    return {
+      ...assembleProject({ document, sites, contents, generated: [...generated.values()] }),
+      inherited,
+    };
   },
 };
+
+/** Returns the service for `SERVICE_NAME_*`, or undefined for any other variable. */
+const serviceNamedBy = (variable: string, { services }: ComposeDocument): string | undefined =>
+  Object.keys(services).find(
+    (name) => variable === `SERVICE_NAME_${name.replace(/[-.]/g, '_').toUpperCase()}`,
+  );
 
 function headerOf(files: readonly TemplateFile[]): Record<string, string> {
   const lines = (files[0]?.content.toString() ?? '').matchAll(/^# ?(\w+):(.*)$/gm);
@@ -88,7 +98,7 @@ function headerOf(files: readonly TemplateFile[]): Record<string, string> {
 
 /** Replaces Coolify's own keys, and adds the texts of the service's mounted files to `contents`. */
 function adaptService(service: JsonObject, contents: Map<string, string>): void {
-  // Coolify gives every container all variables, and scripts rely on the special ones.
+  // A script may use a special variable that no `environment` mentions.
   const mentioned = JSON.stringify(service).match(/(?<=\$\{?)SERVICE_[A-Z0-9_]+/g) ?? [];
   const scripts = JSON.stringify([service.volumes, service.command, service.entrypoint]);
   const environment = environmentOf(service);
@@ -96,43 +106,19 @@ function adaptService(service: JsonObject, contents: Map<string, string>): void 
   for (const [name, value] of Object.entries(environment))
     if (value === null && name.startsWith('SERVICE_')) environment[name] = referenceTo(name);
   if (Object.keys(environment).length > 0) service.environment = environment;
-  // Such a service is a task that exits.
-  service.restart ??= service.exclude_from_hc ? 'no' : 'unless-stopped';
+  service.restart ??= 'unless-stopped';
+  joinDefaultNetwork(service);
   delete service.exclude_from_hc;
   delete service.container_name;
   if (!service.volumes) return;
   service.volumes = itemsOf(service.volumes).map((item) => {
     const { source } = parseMount(item);
     const content = isJsonObject(item) ? item.content : undefined;
-    const written = withDefaults(source, () => false);
+    const written = defaultOf(source).replace(/^~(?=\/|$)/, '.');
     const path = typeof content === 'string' || /^\.(\/|$)/.test(written) ? mountedPath(written) : source;
     if (isMountedFile(path, content)) contents.set(path, escapeText(content));
     return source === '' ? item : withMountSource(item, path);
   });
-}
-
-/** In `${NAME:?VALUE}`, Coolify treats the message as the variable's first value. */
-function ownDefaultOf({ operator, argument }: Reference): string | undefined {
-  const isMessage = /\b(required|not set|missing)\b/i.test(argument);
-  return argument === '' || operator.endsWith('+') || (operator.endsWith('?') && isMessage)
-    ? undefined
-    : argument;
-}
-
-/** In Coolify, a default and a service's own value also apply to the other references to that name. */
-function sharedValuesOf(document: ComposeDocument): Map<string, string> {
-  const values = new Map<string, string>();
-  const assigned = Object.values(document.services).flatMap((service) =>
-    Object.entries(environmentOf(service)),
-  );
-  for (const [, text] of assigned)
-    for (const part of splitReferences(text ?? '')) {
-      const value = typeof part === 'string' ? undefined : ownDefaultOf(part);
-      if (typeof part !== 'string' && value && !values.has(part.name)) values.set(part.name, value);
-    }
-  for (const [name, text] of assigned)
-    if (text && !text.includes(name) && !values.has(name)) values.set(name, text);
-  return values;
 }
 
 const JWT_KEY = 'SERVICE_PASSWORD_JWT';

@@ -13,6 +13,8 @@ import {
 export interface DokployValues {
   /** The variables that the compose file can use. */
   env: ReadonlyMap<string, string>;
+  /** Returns a variable of `env`, or one that Dokploy adds to it. */
+  composeValueOf(name: string): string | undefined;
   /** The host of each site. */
   hosts: readonly string[];
   /** Returns the content of a mounted file. */
@@ -41,7 +43,12 @@ const SIMPLE_GENERATORS = new Map<string, Generator>([
   ['timestamps', { generator: 'seconds' }],
 ]);
 
+/** Dokploy sets `APP_NAME` to the name of the compose project, unless the template does. */
+const appNameFor = (name: string): string | undefined =>
+  name === 'APP_NAME' ? referenceTo('COMPOSE_PROJECT_NAME') : undefined;
+
 const PLACEHOLDER = /\$\{([^{}]{1,200})\}/;
+const PREFIXED_HOST = /(?<![\w-])([\w-]{1,63})-\$\{COVEY_DOMAIN\}/g;
 
 /** Errors: `invalid`. */
 export function createDokployValues(
@@ -52,6 +59,11 @@ export function createDokployValues(
   const written = parseEnv(input.env);
   const generated: GeneratedVariable[] = [];
   const resolved = new Map<string, string | undefined>();
+  const hostPrefixes = new Set(
+    input.hosts
+      .map((text) => variables.get(text.slice('${'.length, -'}'.length)) ?? text)
+      .flatMap((text) => /^([\w-]+)-\$\{\w+\}$/.exec(text)?.[1] ?? []),
+  );
   let hasMainHost = false;
 
   /** Returns undefined if the name is not defined, or if its definition refers to itself. */
@@ -67,15 +79,24 @@ export function createDokployValues(
 
   function expand(text: string, place: Place): string {
     // The placeholders are at the odd indexes.
-    return join([...text.split(PLACEHOLDER).entries()], ([index, part]) => {
+    const expression = join([...text.split(PLACEHOLDER).entries()], ([index, part]) => {
       if (index % 2 === 1) return expandPlaceholder(part, place);
       return escapeText(place.kind === 'file' ? part : part.replaceAll('$$', '$'));
     });
+    // `api-example.com` would be another owner's domain, so it becomes `api.example.com`.
+    return expression.replace(PREFIXED_HOST, (host, prefix) =>
+      hostPrefixes.has(prefix) ? `${prefix}.${MAIN_HOST}` : host,
+    );
   }
 
   function expandPlaceholder(placeholder: string, place: Place): string {
-    const known = resolve('variable', placeholder) ?? expandHelper(placeholder, place);
+    // Dokploy prefers a helper to a variable of its name. A generated one stays, as apps have stored its value.
+    const isShadowed = SIMPLE_GENERATORS.has(placeholder) && !variables.get(placeholder)?.includes('${');
+    const known =
+      (isShadowed ? undefined : resolve('variable', placeholder)) ?? expandHelper(placeholder, place);
     if (known !== undefined) return known;
+    const appName = written.has(placeholder) ? undefined : appNameFor(placeholder);
+    if (appName !== undefined) return appName;
     // A file may have placeholders of its own program.
     if (place.kind === 'file') return escapeText(referenceTo(placeholder));
     const [, name, fallback = ''] = /^([A-Za-z_]\w*)(?::?-(.*))?$/.exec(placeholder) ?? [];
@@ -132,7 +153,13 @@ export function createDokployValues(
   });
   isHostOfSite = false;
   const env = new Map([...written.keys()].map((name) => [name, resolve('env', name) ?? '']));
-  return { env, hosts, generated, content: (name, text) => expand(text, { kind: 'file', name }) };
+  return {
+    env,
+    hosts,
+    generated,
+    composeValueOf: (name) => env.get(name) ?? appNameFor(name),
+    content: (name, text) => expand(text, { kind: 'file', name }),
+  };
 }
 
 function unixTimeOf(helper: string, date: string): string {

@@ -1,6 +1,5 @@
 // Dokploy's format: blueprints/NAME/ has docker-compose.yml, template.toml and meta.json.
 import { posix } from 'node:path';
-import { parse, TomlError } from 'smol-toml';
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
 import { mapModelStrings } from '../../definition/model-text.ts';
 import { assembleProject, isMountedFile, mountedPath, withMountSource } from '../assemble.ts';
@@ -11,8 +10,11 @@ import {
   parseComposeDocument,
   parseMount,
 } from '../compose-document.ts';
-import { createExpander, overridable, substitute, withDefaults } from '../expressions.ts';
+import { createExpander, defaultOf, overridable, substitute } from '../expressions.ts';
+import { joinDefaultNetwork } from '../services.ts';
 import { type CatalogFormat, requiredText, templateError, textOfFile } from '../template.ts';
+import { applyHttpsSettings } from './dokploy-https.ts';
+import { parseDokployToml } from './dokploy-toml.ts';
 import { createDokployValues, type DokployValues } from './dokploy-values.ts';
 
 /** The network of Dokploy's proxy. covey connects the services of sites to its own. */
@@ -45,7 +47,7 @@ export const dokployFormat: CatalogFormat = {
   },
 
   convert(_name, files) {
-    const { variables, config } = parseToml(requiredText(files, 'template.toml'));
+    const { variables, config } = parseDokployToml(requiredText(files, 'template.toml'));
     const { env, domains, mounts } = asObject(config);
     const written = parseComposeDocument('docker-compose.yml', requiredText(files, 'docker-compose.yml'));
     const expander = createExpander();
@@ -54,11 +56,12 @@ export const dokployFormat: CatalogFormat = {
       { variables: asObject(variables), env, hosts: routed.map(({ host }) => String(host ?? '')) },
       expander,
     );
-    const sites = routed.map(({ serviceName, port, path }, index) => ({
+    const sites = routed.map(({ serviceName, port, path, stripPath }, index) => ({
       host: values.hosts[index] ?? '',
       path: String(path ?? '').replace(/\/$/, ''),
       service: String(serviceName),
       port: Number(port),
+      stripsPath: stripPath === true,
     }));
     const contents = new Map(
       objectsIn(mounts)
@@ -69,11 +72,15 @@ export const dokployFormat: CatalogFormat = {
         ]),
     );
     const rewrite = (text: string): string =>
-      expander.rewrite(text, (each) => substitute(each, values.env.get(each.name), rewrite(each.argument)));
+      expander.rewrite(text, (each) =>
+        substitute(each, values.composeValueOf(each.name), rewrite(each.argument)),
+      );
     const document = mapModelStrings(written, rewrite) as ComposeDocument;
-    for (const service of Object.values(document.services)) {
+    for (const [name, service] of Object.entries(document.services)) {
       inlineEnvFile(service, values);
       leaveProxyNetwork(service);
+      if (sites.some((site) => site.service === name)) joinDefaultNetwork(service);
+      if (sites.length > 0) applyHttpsSettings(service);
       if (service.volumes) service.volumes = itemsOf(service.volumes).map(withProjectPath);
     }
     for (const secret of objectsIn(Object.values(asObject(document.secrets)))) {
@@ -91,16 +98,6 @@ function parseMeta(text = '{}'): JsonObject {
     return asObject(JSON.parse(text));
   } catch (cause) {
     throw templateError('meta.json is not valid JSON.', cause);
-  }
-}
-
-function parseToml(text: string): JsonObject {
-  try {
-    return parse(text);
-  } catch (cause) {
-    if (!(cause instanceof TomlError)) throw cause;
-    const reason = cause.message.split('\n', 1)[0]?.replace(/^Invalid TOML document: /, '');
-    throw templateError(`template.toml is not valid TOML in line ${cause.line}: ${reason}.`, cause);
   }
 }
 
@@ -130,7 +127,7 @@ function leaveProxyNetwork(service: JsonObject): void {
 /** Dokploy has the mounted files in `../files`. Some templates expect them next to the compose file. */
 function withProjectPath(item: unknown): unknown {
   const { source } = parseMount(item);
-  const path = withDefaults(source, () => false);
+  const path = defaultOf(source);
   const [, relative] = /^(?:\.\.?\/files|\.)(\/.*|)$/.exec(path) ?? [];
   return relative === undefined ? item : withMountSource(item, mountedPath(relative));
 }

@@ -28,9 +28,11 @@ export interface LoginPart {
   file: string;
 }
 
-const variablesOf = ({ resolved }: ReviewedModel) =>
+const variablesOf = ({ resolved, inherited }: ReviewedModel) =>
   Object.entries(resolved.services).flatMap(([service, definition]) =>
-    Object.entries(environmentOf(definition)).map(([name, value]) => ({ service, name, value: value ?? '' })),
+    Object.entries(environmentOf(definition))
+      .filter(([name]) => !inherited?.get(service)?.includes(name))
+      .map(([name, value]) => ({ service, name, value: value ?? '' })),
   );
 
 export function fixedPasswordsOf(model: ReviewedModel): FixedPassword[] {

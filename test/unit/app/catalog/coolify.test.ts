@@ -35,6 +35,7 @@ it('rejects an unknown generator, but not an optional variable with the same pre
   expect(() => withEnvironment('A=$SERVICE_RSA_KEY')).toThrow(/unknown generator "SERVICE_RSA"/);
   expect(withEnvironment('A=$SERVICE_MAPS_KEY').compose.services.album.environment).toEqual({
     A: '${SERVICE_MAPS_KEY:-}',
+    SERVICE_MAPS_KEY: '${SERVICE_MAPS_KEY:-}',
   });
 });
 
@@ -68,7 +69,7 @@ it("gives the app's domain to the template's own site, and a subdomain to anothe
     '${COVEY_DOMAIN}/api=api:4000',
     `${files}=files:9000`,
   ]);
-  expect(compose.services.album.environment).toEqual({
+  expect(compose.services.album.environment).toMatchObject({
     SERVICE_URL_ALBUM: 'https://${COVEY_DOMAIN}',
     FILES: `https://${files}`,
   });
@@ -90,7 +91,11 @@ it("replaces Coolify's own keys, and declares the volumes", () => {
         environment: { SERVICE_PASSWORD_A: '${SERVICE_PASSWORD_A}' },
         volumes: ['photos:/photos', './files/start.sh:/start.sh:ro', './files/data:/data'],
       },
-      setup: { image: 'album', restart: 'no' },
+      setup: {
+        image: 'album',
+        restart: 'unless-stopped',
+        environment: { SERVICE_PASSWORD_A: '${SERVICE_PASSWORD_A}' },
+      },
     },
     volumes: { photos: {} },
   });
@@ -102,4 +107,86 @@ it('rejects a file outside the directory of the template', () => {
   expect(() => convert(`  album: { image: album, volumes: [${mount}] }`)).toThrow(
     /leaves the template's directory/,
   );
+});
+
+it('applies the first default of a variable to all of its references', () => {
+  const { compose } =
+    convert(`  album: { image: album, environment: ["URL=db/\${NAME:-photos}", "DB=\${NAME:-album}"] }
+  db: { image: db, environment: ["CREATE=\${NAME:-other}"] }`);
+  expect(compose.services.album.environment).toMatchObject({
+    URL: 'db/${NAME:-album}',
+    DB: '${NAME:-album}',
+  });
+  expect(compose.services.db.environment.CREATE).toBe('${NAME:-album}');
+});
+
+it("gives every service the template's variables, but reports a login only for the service that sets it", () => {
+  const { compose, login, fixedPasswords } =
+    convert(`  album: { image: album, environment: [SERVICE_URL_ALBUM] }
+  queue:
+    image: queue
+    environment: [ADMIN_PASSWORD=$SERVICE_PASSWORD_QUEUE, "ZONE=\${TZ:-UTC}", MODE=$MODE, FIXED=1, "A=\${HOME}"]`);
+  expect(compose.services.album.environment).toEqual({
+    SERVICE_URL_ALBUM: 'https://${COVEY_DOMAIN}',
+    SERVICE_PASSWORD_QUEUE: '${SERVICE_PASSWORD_QUEUE}',
+    ADMIN_PASSWORD: '${SERVICE_PASSWORD_QUEUE}',
+    TZ: '${TZ:-UTC}',
+    MODE: null,
+  });
+  expect([login, fixedPasswords]).toEqual([[], []]);
+});
+
+it('merges a list of variables or mounts into a mapping', () => {
+  const { compose } =
+    convert(`  album: { image: album, environment: &variables [A=1], volumes: &mounts ["photos:/photos"] }
+  worker:
+    <<: { image: other, user: worker }
+    image: album
+    environment: { <<: *variables, B: 2 }
+    volumes: { <<: *mounts }`);
+  expect(compose.services.worker).toEqual({
+    image: 'album',
+    user: 'worker',
+    restart: 'unless-stopped',
+    environment: { A: '1', B: '2' },
+    volumes: ['photos:/photos'],
+  });
+});
+
+it('adds the sites of an image that Coolify knows, if the template uses their variables', () => {
+  const album = '  album: { image: album, environment: [SERVICE_URL_ALBUM_80, S3=$SERVICE_URL_MINIO] }\n';
+  const store = (variables: string) =>
+    convert(`${album}  store: { image: "quay.io/minio/minio:1", environment: [${variables}] }`).compose;
+  const { services, 'x-covey': settings } = store('A=$MINIO_SERVER_URL, B=$MINIO_BROWSER_REDIRECT_URL');
+  const api = '${SERVICE_FQDN_MINIO:-minio.${COVEY_DOMAIN}}';
+  expect(settings.domains).toEqual([
+    '${COVEY_DOMAIN}=album:80',
+    `${api}=store:9000`,
+    '${SERVICE_FQDN_MINIO_CONSOLE:-minio-console.${COVEY_DOMAIN}}=store:9001',
+  ]);
+  expect([services.album.environment.S3, services.store.environment.A]).toEqual([
+    `https://${api}`,
+    `\${MINIO_SERVER_URL:-https://${api}}`,
+  ]);
+  expect(store('')['x-covey'].domains).toEqual(['${COVEY_DOMAIN}=album:80']);
+});
+
+it('asks an agent on the host network for the address that it mentions', () => {
+  const { needsDomain, inputs } = convert(
+    '  agent: { image: agent, network_mode: host, environment: [HUB=$SERVICE_URL_HUB] }',
+  );
+  expect([needsDomain, inputs]).toEqual([
+    false,
+    [{ name: 'SERVICE_URL_HUB', description: 'the address of hub' }],
+  ]);
+});
+
+it('resolves the names of services and the home directory, and connects all services', () => {
+  const { compose } =
+    convert(`  album: { image: album, environment: [DB=$SERVICE_NAME_MY_DB], volumes: ["~/photos:/photos"] }
+  my-db: { image: db, networks: [back] }`);
+  expect(compose.services).toMatchObject({
+    album: { environment: { DB: 'my-db' }, volumes: ['./files/photos:/photos'] },
+    'my-db': { networks: ['back', 'default'] },
+  });
 });

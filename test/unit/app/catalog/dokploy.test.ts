@@ -1,5 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are references of compose
 import { describe, expect, it } from 'vitest';
+import { interpolateText } from '../../../../src/app/definition/interpolation.ts';
+import { mapModelStrings } from '../../../../src/app/definition/model-text.ts';
+import { traefikRoutes } from '../../../../src/app/settings/routes/labels/traefik.ts';
 import { convertTemplate, dokployTemplate, readerTemplate } from '../../../support/templates.ts';
 
 const convert = (toml: string, service = '') =>
@@ -137,4 +140,112 @@ it.each([
   [`[variables]\n${BOMB}\nv10 = "x"\n[config.env]\nA = "\${v0}"`, '', /exceeds the limit/],
 ])('rejects malformed template %#', (toml, service, error) => {
   expect(() => convert(toml, service)).toThrow(error);
+});
+
+describe("a URL of the template's own site", () => {
+  const sites = `[variables]\nmain = "\${domain}"\nfiles = "\${domain}"\n${site('${main}')}${site('${files}').replace('80', '9000')}`;
+  const env = '[config.env]\nHOST = "${main}"\nFILES = "${files}"\nSCHEME = "http"\n';
+  const urlFor = (url: string) => {
+    const { URL } = environmentOf(
+      sites + env,
+      `ports: ["8080:80", "2222:22"], environment: { URL: "${url}" }`,
+    );
+    return interpolateText(URL, new Map([['COVEY_DOMAIN', 'app.lab']])).text;
+  };
+
+  it.each([
+    ['http://${HOST}/login', 'https://app.lab/login'],
+    ['http://$HOST,ws://${FILES}', 'https://app.lab,wss://files.app.lab'],
+    ['${OTHER:-http://${HOST}:80}', 'https://app.lab'],
+    ['${SCHEME}://${HOST}:${PORT:-8080}/a', 'https://app.lab/a'],
+    ['http${SECURE:+s}://${HOST}', 'https://app.lab'],
+    ['https://${FILES}:9000', 'https://files.app.lab'],
+    ['http://${HOST}:9000/bucket', 'https://files.app.lab/bucket'],
+    ['http://${HOST}:2222', 'http://app.lab:2222'],
+    ['ssh://${HOST}', 'ssh://app.lab'],
+    ['http://web:80 http://${HOST}.other.lab', 'http://web:80 http://app.lab.other.lab'],
+    ['http://${HOST} { respond }', 'http://app.lab { respond }'],
+  ])('%s becomes %s', (written, served) => {
+    expect(urlFor(written)).toBe(served);
+  });
+
+  it('uses HTTPS in variables, commands and files, but not in a health check', () => {
+    const toml = `${sites}${env}URL = "http://\${main}"\n[[config.mounts]]\nfilePath = "a.ini"\ncontent = "url=http://\${main}"`;
+    const { compose } = convert(
+      toml,
+      'env_file: .env, command: "--url=$URL", healthcheck: { test: "curl $URL" }, volumes: ["../files/a.ini:/a.ini"]',
+    );
+    expect(compose.services.web).toMatchObject({
+      environment: { URL: '${URL:-https://${COVEY_DOMAIN}}' },
+      command: '--url=${URL:-https://${COVEY_DOMAIN}}',
+      healthcheck: { test: 'curl ${URL:-http://${COVEY_DOMAIN}}' },
+    });
+    expect(compose.configs['files-a.ini'].content).toBe('url=https://${COVEY_DOMAIN}');
+  });
+
+  it("stays below the app's domain if the template puts a prefix before that domain", () => {
+    const toml = `[variables]\nmain = "\${domain}"\n${site('${main}')}${site('api-${main}')}[config.env]\nA = "http://api-\${main}"\nB = "db-\${main}"`;
+    const { compose, hostAccess } = convert(toml, 'env_file: .env');
+    expect([compose['x-covey'].domains[1], hostAccess]).toEqual(['api.${COVEY_DOMAIN}=web:80', []]);
+    expect(compose.services.web.environment).toEqual({
+      A: '${A:-https://api.${COVEY_DOMAIN}}',
+      B: '${B:-db-${COVEY_DOMAIN}}',
+    });
+  });
+});
+
+const serviceOf = (service: string, toml = '') =>
+  convertTemplate(dokployTemplate('app', { toml, compose: `services:\n  web: { ${service} }` })).compose
+    .services.web;
+
+it('turns on HTTPS in an image that has a setting for it', () => {
+  expect(
+    serviceOf('image: "shlinkio/shlink:4", environment: [IS_HTTPS_ENABLED=false]', site('${domain}'))
+      .environment,
+  ).toEqual({
+    IS_HTTPS_ENABLED: '${IS_HTTPS_ENABLED:-true}',
+  });
+});
+
+it.each([
+  ['image: postgres', '/var/lib/postgresql'],
+  ['image: "docker.io/library/postgres:18-alpine@sha256:0"', '/var/lib/postgresql'],
+  ['image: "pgvector/pgvector:0.8.1-pg18"', '/var/lib/postgresql'],
+  ['image: "postgres:17"', '/var/lib/postgresql/data'],
+  ['image: "postgres:9.6"', '/var/lib/postgresql/data'],
+  ['image: "pgvector/pgvector:0.8.1-pg17"', '/var/lib/postgresql/data'],
+  ['image: other/postgres', '/var/lib/postgresql/data'],
+  ['image: postgres, environment: [PGDATA=/var/lib/postgresql/data]', '/var/lib/postgresql/data'],
+])('mounts the database of `%s` at %s', (service, target) => {
+  expect(serviceOf(`${service}, volumes: ["db:/var/lib/postgresql/data:rw"]`).volumes).toEqual([
+    `db:${target}:rw`,
+  ]);
+});
+
+it("accepts the TOML that only Dokploy's parser reads", () => {
+  const toml =
+    '[config]\nmounts = []\n[[config.mounts]]\nfilePath = "a.sh"\ncontent = """\necho \\$1 \\{\\t\\\\\nmounts = []"""';
+  expect(convert(toml).files[1]?.content.toString()).toBe('echo \\$1 \\{\t\\\nmounts = []');
+});
+
+it('prefers a helper to a constant of its name, and knows APP_NAME', () => {
+  const { generated, compose } = convert(
+    '[variables]\npassword = "weak"\n[config.env]\nKEY = "${password}"\nID = "${APP_NAME}"',
+    'env_file: .env, hostname: $APP_NAME',
+  );
+  expect(generated.map(({ name }) => name)).toEqual(['KEY']);
+  expect(compose.services.web).toMatchObject({
+    environment: { ID: '${ID:-${COMPOSE_PROJECT_NAME}}' },
+    hostname: '${APP_NAME:-${COMPOSE_PROJECT_NAME}}',
+  });
+});
+
+it('removes the path of a site with `stripPath` from its requests', () => {
+  const toml = `[variables]\nmain = "\${domain}"\n${site('${main}')}${site('${main}', 'path = "/api"\nstripPath = true')}`;
+  const labels = mapModelStrings(convert(toml).compose.services.web.labels, (text) =>
+    text.replace('${COVEY_DOMAIN}', 'app.lab'),
+  );
+  expect(traefikRoutes(new Map([['web', Object(labels)]]), '')).toMatchObject([
+    { host: 'app.lab', path: '/api', port: 80, rules: [{ effect: { kind: 'strip', prefix: '/api' } }] },
+  ]);
 });
