@@ -40,7 +40,7 @@ const FRONTEND = /^(docker[.]io[/])?docker[/]dockerfile(-upstream)?(:[\w.-]+)?(@
  * Finds a Dockerfile frontend other than Docker's own. Such a frontend could request the cache
  * mounts of all apps from the builder.
  */
-function findCustomFrontend(dockerfile: string): { name: string; line: number } | undefined {
+export function findCustomFrontend(dockerfile: string): { name: string; line: number } | undefined {
   // BuildKit treats a file that is entirely JSON as the settings of a frontend.
   if (/^\ufeff?(?:#!.*)?\s*\{/.test(dockerfile)) return { name: '{', line: 1 };
   // The `syntax` directive takes effect only above the first instruction.

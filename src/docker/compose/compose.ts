@@ -260,6 +260,7 @@ const services = z.looseObject({
         image: z.string().optional(),
         build: z
           .looseObject({
+            args: z.record(z.string(), z.unknown()).nullish(),
             tags: z.array(z.string()).nullish(),
           })
           .nullish(),
@@ -477,6 +478,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       // `compose build` has no flags for these settings, so they are added to the model.
       for (const { name, build } of built) {
         if (network !== undefined) build.network = network;
+        // A build could otherwise change the cache mounts of other apps, and so their next images.
+        build.args = { BUILDKIT_CACHE_MOUNT_NS: project, ...build.args };
         if (alias) build.tags = [...(build.tags ?? []), alias(name)];
       }
       const args = ['build', ...(newest ? ['--pull'] : []), ...(selected ?? [])];

@@ -9,6 +9,7 @@ import { isTimeZoneFile } from '../../settings/data/classify.ts';
 import { formatSettingValue, isUnsetValue } from '../../tenant/rule.ts';
 import { environmentOf, isVolumeName, itemsOf, parseMount } from '../compose-document.ts';
 import { quoteTemplateText, templateError, textOfFile } from '../template.ts';
+import { accessToOtherApps } from './other-apps.ts';
 import type { ReviewedModel } from './project-model.ts';
 import { isKnownServiceKey, violatesTenantRule } from './tenant-rules.ts';
 
@@ -60,6 +61,7 @@ export function hostAccessOf(model: ReviewedModel): string[] {
     ...services.flatMap(([name, service]) => serviceAccess(name, service, model)),
     ...resourceAccess(resolved),
     ...projectAccess(model),
+    ...accessToOtherApps(model),
   ];
   return [...new Set(access)];
 }

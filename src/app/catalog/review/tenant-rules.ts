@@ -23,7 +23,7 @@ const CHECKED_KEYS = [
   'pids_limit',
 ];
 
-const scopeOf = ({ services }: ComposeDocument): PolicyScope => ({
+export const templateScopeOf = ({ services }: ComposeDocument): PolicyScope => ({
   limits: NO_LIMITS,
   project: 'template',
   releaseDir: '/',
@@ -46,7 +46,8 @@ export const violatesTenantRule = (
   service: string,
   document: ComposeDocument,
 ): boolean =>
-  value !== undefined && (RULES[key]?.(value, ['services', service, key], scopeOf(document)).length ?? 0) > 0;
+  value !== undefined &&
+  (RULES[key]?.(value, ['services', service, key], templateScopeOf(document)).length ?? 0) > 0;
 
 /** The part of a tenant's limits that a template uses. */
 export interface TenantNeeds {
@@ -60,7 +61,7 @@ export interface TenantNeeds {
 export function tenantNeedsOf(document: ComposeDocument): TenantNeeds | undefined {
   const services = Object.entries(document.services);
   const isForbidden = ([name, service]: [string, JsonObject]) =>
-    tenantHostNameFault(name, name, scopeOf(document)) !== undefined ||
+    tenantHostNameFault(name, name, templateScopeOf(document)) !== undefined ||
     CHECKED_KEYS.some((key) => violatesTenantRule(key, service[key], name, document)) ||
     violatesTenantRule('sysctls', service.sysctls && sysctlsOf(service.sysctls), name, document) ||
     itemsOf(service.cap_add).length > 0;

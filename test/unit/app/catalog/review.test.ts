@@ -8,7 +8,7 @@ import { convertTemplate, LOGO } from '../../../support/templates.ts';
 /** Reviews an ordinary project with one service, further top-level keys and further files. */
 const review = (service: string, top = '', files: Record<string, string> = {}) =>
   convertTemplate({
-    'shop/compose.yaml': `services:\n  web: { image: web, ${service} }\n${top}`,
+    'shop/compose.yaml': `services:\n  web: { ${/\b(image|build):/.test(service) ? '' : 'image: web,'} ${service} }\n${top}`,
     ...Object.fromEntries(Object.entries(files).map(([path, text]) => [`shop/${path}`, text])),
   });
 
@@ -54,6 +54,22 @@ describe('access to the node', () => {
     ['', /compose\.override\.yaml/, '', { 'compose.override.yaml': '' }],
     ['', /COMPOSE_FILE/, '', { '.env': 'COMPOSE_FILE=other.yaml' }],
     ['', /service\.json/, '', { 'service.json': '{}' }],
+    ['build: ., image: "debian:13"', /replaces that image for all apps/],
+    ['image: covey-kept/blog:built-web', /may be another app's/],
+    ['image: "${IMAGE}"', /may be another app's/, '', { '.env': 'IMAGE=blog-web' }],
+    ['image: blog-web, pull_policy: never', /may be another app's/],
+    ['build: "https://git.lab/app.git"', /does not review/],
+    ['build: { args: [BUILDKIT_CACHE_MOUNT_NS=blog] }', /argument BUILDKIT_CACHE_MOUNT_NS/],
+    ['build: web', /frontend other\/frontend/, '', { 'web/Dockerfile': '# syntax=other/frontend\nFROM a' }],
+    ['build: { dockerfile_inline: "FROM covey-kept/blog:built-web" }', /another app's image/],
+    ['container_name: blog-web-1', /name blog-web-1/],
+    ['networks: { default: { aliases: [api.bank.lab] } }', /name api\.bank\.lab/],
+    ['labels: [com.docker.compose.project=blog]', /reserved label com\.docker/],
+    ['labels: { covey.temporary: "true" }', /reserved label covey\.temporary/],
+    ['logging: { driver: splunk }', /driver splunk/],
+    ['oom_score_adj: -1000', /other apps first/],
+    ['', /asks for blog\.lab,/, 'x-covey: { domains: [blog.lab/login] }'],
+    ['', /not below its own domain/, 'x-covey: { domains: ["my${COVEY_DOMAIN}"] }'],
   ])('is reported for `%s`: %s', (service, expected, top, files) => {
     const { hostAccess, tenantNeeds } = review(service, top, files);
     expect([hostAccess, tenantNeeds]).toEqual([[expect.stringMatching(expected)], undefined]);
@@ -63,6 +79,7 @@ describe('access to the node', () => {
     'volumes: ["./data:/data", "cache:/cache", "/tmp", "/etc/localtime:/etc/localtime:ro", ".:/src:ro"]',
     'cap_drop: [ALL], cap_add: [CHOWN], security_opt: ["no-new-privileges:true"], privileged: false',
     'build: ./web, network_mode: bridge, container_name: web, ulimits: { nofile: 4096 }',
+    'image: "web:${TAG:-1}", labels: { covey.beside: "false" }, logging: { driver: journald }',
   ])('is not reported for `%s`', (service) => {
     expect(review(service).hostAccess).toEqual([]);
   });
@@ -83,6 +100,12 @@ describe('access to the node', () => {
   ])('cannot be hidden in project %#', (service, top, error) => {
     expect(() => review(service, top)).toThrow(error);
   });
+});
+
+it('does not report the host name of a service that no site leads to', () => {
+  const top =
+    '  chat: { image: chat, hostname: chat.internal.lab }\nx-covey: { domains: ["api.${COVEY_DOMAIN}=web:80"] }';
+  expect(review('', top).hostAccess).toEqual([]);
 });
 
 it("generates an ordinary project's own passwords, and asks for its other variables", () => {
