@@ -85,6 +85,7 @@ export const STATUS_REASONS = {
   'node-cordoned': notice('node'),
   'mixed-versions': notice('node'),
   'dns-ttl-longer': notice('dns'),
+  'dns-ttl-unknown': notice('dns'),
   'certificate-waiting-for-dns': notice('certificate'),
   'floating-ip-node-unable': notice('address'),
   'maintenance-restored': notice('maintenance'),

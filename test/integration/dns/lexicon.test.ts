@@ -16,6 +16,7 @@ const { signal } = new AbortController();
 const powerDnsSets = new Map<string, object>();
 const route53Sets = new Map<string, string>();
 const deleted: string[] = [];
+const posted: string[] = [];
 let url: string;
 /** Handles all requests while it is set. */
 let hosted: HostedApi | undefined;
@@ -66,6 +67,7 @@ const server = createServer(async (request, response) => {
   const body = await text(request);
   if (hosted) return hosted.handle(request, body, response);
   if (request.method === 'DELETE') deleted.push(`${request.url}`);
+  if (request.method === 'POST' && request.url?.startsWith('/v4/')) posted.push(body);
   if (request.url?.startsWith('/v')) response.end(recordsById(request.url));
   else if (!request.url?.startsWith('/api/')) response.end(route53(body));
   else if (request.headers['x-api-key'] === 'correct') response.end(powerDns(body));
@@ -141,6 +143,14 @@ test.each([
   },
   60_000,
 );
+
+test('linode gets the longest TTL that it accepts within the configured one', async () => {
+  const change = { action: 'add', name: 'www.covey.test', type: 'A', value: '127.0.0.2', ttl: 200 } as const;
+  await open('linode', { AUTH_TOKEN: 'correct' }).change([change], signal);
+  expect(posted.splice(0).map((body) => JSON.parse(body))).toEqual([
+    { name: 'www', type: 'A', target: '127.0.0.2', ttl_sec: 120 },
+  ]);
+}, 60_000);
 
 test.each(['linode', 'linode4', 'digitalocean'])(
   '%s removes an address only from the apex',

@@ -26,6 +26,11 @@ export function dnsZoneProblems({ zone, settings, state }: StoredDnsZone): Probl
     message: `Records of ${zone} have a TTL of ${state.ttl} s instead of ${settings.ttl} s, so clients use a lost node for longer.`,
     fix: `Lower the TTL at the provider, or run \`covey cluster dns set ${zone} --ttl SECONDS\`.`,
   });
+  const unknownTtl = statusProblem('dns-ttl-unknown', {
+    subject: zone,
+    message: `The provider reports no TTL for some records of ${zone}. Clients may use a lost node for as long as the zone's default TTL, which can be a day.`,
+    fix: `Set the TTL of these records, or the zone's default TTL, to ${settings.ttl} s at the provider.`,
+  });
   return [
     ...state.blocked.map(({ name, reason }) =>
       statusProblem('dns-name-not-owned', {
@@ -44,6 +49,7 @@ export function dnsZoneProblems({ zone, settings, state }: StoredDnsZone): Probl
       }),
     ),
     ...(state.ttl > settings.ttl ? [longTtl] : []),
+    ...(state.isTtlUnknown ? [unknownTtl] : []),
   ];
 }
 
@@ -98,7 +104,10 @@ export function dnsWithdrawal(
         message: `${blocked.name} may still lead to ${node}, because ${blocked.reason}.`,
         waitMs,
       };
-    return { state: 'done', message: `${node} is removed from the DNS records of ${zone}.`, waitMs };
+    const caveat = state.isTtlUnknown
+      ? ' The provider reports no TTL, so clients may use the node for longer.'
+      : '';
+    return { state: 'done', message: `${node} is removed from the DNS records of ${zone}.${caveat}`, waitMs };
   });
 }
 
@@ -118,5 +127,6 @@ export function dnsIfLost(
   if (blocked) return `${blocked.name} may still lead to ${node}, because ${blocked.reason}.`;
   const only = typesOf(true).find((type) => !typesOf(false).includes(type));
   if (only) return `${stays} it is the only node with an ${only} record.`;
-  return `${node} would be removed from the DNS records of ${zone}, which clients cache for ${state.ttl} s.`;
+  const time = state.isTtlUnknown ? 'a time that the provider does not report' : `${state.ttl} s`;
+  return `${node} would be removed from the DNS records of ${zone}, which clients cache for ${time}.`;
 }

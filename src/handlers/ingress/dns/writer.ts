@@ -173,7 +173,7 @@ function createZoneSync(
 
   async function recordSuccess(
     { addresses, withdrawn }: Target,
-    { blocked, stale, ttl }: ZonePlan,
+    { blocked, stale, ttl, isTtlUnknown }: ZonePlan,
   ): Promise<void> {
     const before = state.get();
     const published = [
@@ -188,6 +188,7 @@ function createZoneSync(
       blocked,
       stale,
       ttl,
+      isTtlUnknown,
       failures: 0,
       error: '',
     };

@@ -20,7 +20,7 @@ export interface SetUpdate {
   desired: RecordSet;
 }
 
-export interface ZonePlan extends Pick<DnsZoneState, 'blocked' | 'stale' | 'ttl'> {
+export interface ZonePlan extends Pick<DnsZoneState, 'blocked' | 'stale' | 'ttl' | 'isTtlUnknown'> {
   registry: SetUpdate;
   /** The address sets of the owned names, including unchanged ones. None becomes empty. */
   updates: SetUpdate[];
@@ -109,12 +109,14 @@ export function planZone(
   const unserved = all.filter(
     ({ current, desired }) => desired.values.length === 0 && current.values.length > 0,
   );
+  const existing = all.map(({ current }) => current).filter(({ values }) => values.length > 0);
   return {
     blocked,
     registry: { current: records.registry, desired: { ...records.registry, values: claims, ttl } },
     updates: all.filter(({ desired }) => desired.values.length > 0),
     stale: [...new Set(unserved.map(({ current }) => current.type))],
-    ttl: Math.max(0, ...all.map(({ current }) => (current.values.length > 0 ? current.ttl || ttl : 0))),
+    ttl: Math.max(0, ...existing.map((set) => set.ttl || ttl)),
+    isTtlUnknown: existing.some((set) => set.ttl === 0),
   };
 }
 

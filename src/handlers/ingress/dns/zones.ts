@@ -58,6 +58,8 @@ const stateSchema = z.object({
   blocked: z.array(z.object({ name: z.string(), reason: z.string() })).default([]),
   /** The longest TTL that the provider reports, in seconds. */
   ttl: z.number().default(0),
+  /** Whether the provider reports no TTL for some records, so that clients may cache them for longer. */
+  isTtlUnknown: z.boolean().default(false),
   /** Until when resolvers may cache replaced records, in Unix milliseconds. */
   cachedUntil: z.number().default(0),
   /** The number of consecutive failures, and the last error. */

@@ -42,6 +42,9 @@ LISTED_WITHOUT_FILTER = {"cloudflare", "gandi", "hetzner", "route53"}
 # Lexicon uses the default page sizes, which are 20 and 25.
 PAGE_SIZES = {"digitalocean": 200, "hetzner": 50}
 
+# The TTLs that Linode accepts, up to covey's maximum.
+LINODE_TTLS = (30, 120, 300, 3600)
+
 # Lexicon sends tokens of this length to dns.hetzner.com.
 OLD_HETZNER_TOKEN_CHARS = 32
 
@@ -92,6 +95,13 @@ def raise_route53_error(parsed: Json, **_: Any) -> None:
         raise ChangeRejected(f"{parsed['Error'].get('Code')}: {parsed['Error'].get('Message')}")
 
 
+def send_ttl_to_linode(provider: Any, ttl: int) -> None:
+    """Lexicon sends a TTL of 0, which selects the zone's default of a day."""
+    seconds = max((each for each in LINODE_TTLS if each <= ttl), default=LINODE_TTLS[0])
+    post = provider._post
+    provider._post = lambda url, data: post(url, data=data | {"ttl_sec": seconds})
+
+
 def open_provider(request):
     name = request["provider"]
     supported = [each for each, usable in find_providers().items() if usable and each not in UNSUPPORTED]
@@ -110,6 +120,8 @@ def open_provider(request):
     provider = provider_class(ConfigResolver().with_dict(settings))
     if name == "route53":
         provider.r53_client.meta.events.register("after-call.*.ChangeResourceRecordSets", raise_route53_error)
+    if name in ("linode", "linode4") and "ttl" in request:
+        send_ttl_to_linode(provider, request["ttl"])
     provider.authenticate()
     return provider
 

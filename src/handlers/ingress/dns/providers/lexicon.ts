@@ -59,7 +59,9 @@ export function createLexiconProvider(
       const lists = await call({ read: ids }, ids.length * TIMEOUT_PER_ITEM_MS, signal);
       return ids.map(({ name, type }, index) => {
         const records = lists[index] ?? [];
-        const ttl = Math.max(0, ...records.map((record) => secondsOf(record.ttl)));
+        const ttls = records.map((record) => secondsOf(record.ttl));
+        // A record without a TTL has the zone's default, which may be the longest one.
+        const ttl = ttls.includes(0) ? 0 : Math.max(0, ...ttls);
         const set: RecordSet = { name, type, values: records.map(({ value }) => value), ttl };
         if (records.some(({ isProxied }) => isProxied)) set.feature = 'proxy';
         // Lexicon lists the target of an alias in place of an address.

@@ -148,3 +148,23 @@ test.each([
 ])('`--if-lost` reports "%s"', (text, addresses, keepsMajority) => {
   expect(dnsIfLost(zoneWith({ published: addresses }), { node: 'n1', keepsMajority })).toContain(text);
 });
+
+test.each([
+  [60, [], 'cache for 60 s'],
+  [0, ['dns-ttl-unknown'], 'a time that the provider does not report'],
+])('records with a TTL of %i s have the problems %j', (ttl, reasons, cached) => {
+  const records = {
+    ...recordsOf(['own'], []),
+    sets: [{ name, type: 'A' as const, values: ['127.0.0.1'], ttl }],
+  };
+  const plan = planZone(settings, records, { addresses: ['127.0.0.1'], adopt: [] });
+  const state = {
+    ...parseDnsZoneState(undefined),
+    ...plan,
+    applied: settings.version,
+    published: published(1, 2),
+  };
+  const zone = { zone: settings.zone, settings, state };
+  expect(dnsZoneProblems(zone).map(({ reason }) => reason)).toEqual(reasons);
+  expect(dnsIfLost(zone, { node: 'n1', keepsMajority: true })).toContain(cached);
+});
