@@ -13,7 +13,6 @@ import {
 import { createExpander, defaultOf, overridable, substitute } from '../expressions.ts';
 import { joinDefaultNetwork } from '../services.ts';
 import { type CatalogFormat, requiredText, templateError, textOfFile } from '../template.ts';
-import { applyHttpsSettings } from './dokploy-https.ts';
 import { parseDokployToml } from './dokploy-toml.ts';
 import { createDokployValues, type DokployValues } from './dokploy-values.ts';
 
@@ -80,7 +79,6 @@ export const dokployFormat: CatalogFormat = {
       inlineEnvFile(service, values);
       leaveProxyNetwork(service);
       if (sites.some((site) => site.service === name)) joinDefaultNetwork(service);
-      if (sites.length > 0) applyHttpsSettings(service);
       if (service.volumes) service.volumes = itemsOf(service.volumes).map(withProjectPath);
     }
     for (const secret of objectsIn(Object.values(asObject(document.secrets)))) {

@@ -1,8 +1,8 @@
-// Dokploy's templates assume plain HTTP. These images take the scheme from a setting instead of a URL.
-import type { JsonObject } from '../../../lib/json.ts';
-import { environmentOf } from '../compose-document.ts';
-import { MAIN_HOST, overridable } from '../expressions.ts';
-import { repositoryOf } from '../services.ts';
+// Many templates assume plain HTTP. These images take the scheme from a setting instead of a URL.
+import type { JsonObject } from '../../lib/json.ts';
+import { environmentOf } from './compose-document.ts';
+import { MAIN_HOST, overridable } from './expressions.ts';
+import { repositoryOf } from './services.ts';
 
 const HTTPS_SETTINGS = new Map<string, Record<string, string>>([
   [
@@ -14,6 +14,7 @@ const HTTPS_SETTINGS = new Map<string, Record<string, string>>([
     },
   ],
   ['bonfirenetworks/bonfire', { PUBLIC_PORT: '443' }],
+  ['bugsink/bugsink', { BEHIND_HTTPS_PROXY: 'true' }],
   ['chevereto/chevereto', { CHEVERETO_HTTPS: '1' }],
   ['diced/zipline', { CORE_RETURN_HTTPS: 'true' }],
   ['oneuptime/app', { HTTP_PROTOCOL: 'https' }],
