@@ -1,5 +1,6 @@
 // Turns the `${…}` placeholders of template.toml into expressions.
 import { asObject, type JsonObject } from '../../../lib/json.ts';
+import type { Reference } from '../../definition/interpolation.ts';
 import { escapeText } from '../../definition/model-text.ts';
 import { additionalHost, type Expander, MAIN_HOST, overridable, referenceTo } from '../expressions.ts';
 import {
@@ -13,8 +14,8 @@ import {
 export interface DokployValues {
   /** The variables that the compose file can use. */
   env: ReadonlyMap<string, string>;
-  /** Returns a variable of `env`, or one that Dokploy adds to it. */
-  composeValueOf(name: string): string | undefined;
+  /** Returns the value for a reference in the compose file, if the template has one. */
+  composeValueOf(reference: Reference): string | undefined;
   /** The host of each site. */
   hosts: readonly string[];
   /** Returns the content of a mounted file. */
@@ -157,7 +158,9 @@ export function createDokployValues(
     env,
     hosts,
     generated,
-    composeValueOf: (name) => env.get(name) ?? appNameFor(name),
+    // Dokploy leaves a reference to `[variables]` empty, although the template means that value.
+    composeValueOf: ({ name, operator }) =>
+      env.get(name) ?? (operator === '' ? resolve('variable', name) : undefined) ?? appNameFor(name),
     content: (name, text) => expand(text, { kind: 'file', name }),
   };
 }

@@ -71,9 +71,7 @@ export const dokployFormat: CatalogFormat = {
         ]),
     );
     const rewrite = (text: string): string =>
-      expander.rewrite(text, (each) =>
-        substitute(each, values.composeValueOf(each.name), rewrite(each.argument)),
-      );
+      expander.rewrite(text, (each) => substitute(each, values.composeValueOf(each), rewrite(each.argument)));
     const document = mapModelStrings(written, rewrite) as ComposeDocument;
     for (const [name, service] of Object.entries(document.services)) {
       inlineEnvFile(service, values);

@@ -249,3 +249,12 @@ it('removes the path of a site with `stripPath` from its requests', () => {
     { host: 'app.lab', path: '/api', port: 80, rules: [{ effect: { kind: 'strip', prefix: '/api' } }] },
   ]);
 });
+
+it('resolves a reference of the compose file to `[variables]`, unless it has a default', () => {
+  const toml = '[variables]\nkey = "${password}"\nmode = "fast"';
+  expect(environmentOf(toml, 'environment: ["A=${key}", "B=${mode}", "C=${mode:-slow}"]')).toEqual({
+    A: '${key}',
+    B: '${mode:-fast}',
+    C: '${mode:-slow}',
+  });
+});
