@@ -25,7 +25,7 @@ interface ConditionalStart {
  * @throws CoveyError `failed` if a required dependency exits or becomes unhealthy, or after `timeoutMs`
  */
 export async function startWhenConditionsAreMet(
-  engine: Pick<Engine, 'containers' | 'checkHealthNow'>,
+  engine: Pick<Engine, 'containers' | 'checkHealthNow' | 'exec'>,
   { project, only, conditions, timeoutMs, start }: ConditionalStart,
   signal: AbortSignal,
 ): Promise<void> {

@@ -9,6 +9,7 @@ import { hasExited } from '../../docker/containers.ts';
 import type { Container } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pollWithoutTimeout } from '../../lib/retry.ts';
+import { UNMEASURED_BASELINE } from './readiness/baseline.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { createStartupChecks } from './readiness/startup-checks.ts';
 import { serviceContainers } from './service-containers.ts';
@@ -53,7 +54,7 @@ export async function startUnblockedContainers(
   const start = createContainerStarter(deps, release, model, options);
   // For an app without settings, only Docker runs health checks.
   const { managesTraffic } = await readReleaseModel(release.folder);
-  const checks = managesTraffic ? createStartupChecks(engine, undefined, signal) : undefined;
+  const checks = managesTraffic ? createStartupChecks(engine, UNMEASURED_BASELINE, signal) : undefined;
   const deadline = performance.now() + waitMs;
   const started = new Set<string>();
   const isPending = (container: Container) => !started.has(container.id) && isWaiting(container);

@@ -10,7 +10,7 @@ import { startWhenConditionsAreMet } from './start-conditions.ts';
 
 export interface StartInOrderDeps {
   compose: Pick<Compose, 'up' | 'withSecrets'>;
-  engine: AddressEngine & Pick<Engine, 'startContainer' | 'checkHealthNow'>;
+  engine: AddressEngine & Pick<Engine, 'startContainer' | 'checkHealthNow' | 'exec'>;
 }
 
 export interface ExistingRelease {

@@ -22,6 +22,9 @@ export const baselineSchema = z.object({
 });
 export type Baseline = z.output<typeof baselineSchema>;
 
+/** The baseline of a release that has run before, but was not measured. It requires nothing. */
+export const UNMEASURED_BASELINE: Baseline = { serving: [], databases: {} };
+
 const resultSchema = z.object({ baseline: baselineSchema });
 
 /** Returns the baseline in the result of a `hold` or `drain` step. Peers before version 0.4.0 report none. */
@@ -47,10 +50,21 @@ export function sitesOf(container: Container, sites: readonly Upstream[]): Upstr
   return sites.filter((site) => site.container === canonicalContainerName(container));
 }
 
+/**
+ * The ports that identify other stores, of which the first is for clients. RabbitMQ's health check can create
+ * a file that the server then cannot read, and ClickHouse's passes for a temporary server.
+ */
+const OTHER_STORE_PORTS = [
+  [5672, 25672], // RabbitMQ
+  [8123, 9009], // ClickHouse
+];
+
 /** Returns the address at which a container should accept database clients, if there is one. */
 export function databaseOf({ exposedPorts = [], networks }: Container): ProbeTarget | undefined {
-  // MySQL also exposes its optional port 33060.
-  const [port] = exposedPorts.filter(isDatabasePort).sort((one, other) => one - other);
+  const [port] =
+    OTHER_STORE_PORTS.find((ports) => ports.every((each) => exposedPorts.includes(each))) ??
+    // MySQL also exposes its optional port 33060.
+    exposedPorts.filter(isDatabasePort).sort((one, other) => one - other);
   const [host] = port === undefined ? [] : Object.values(networks);
   return host === undefined || port === undefined ? undefined : { host, port };
 }

@@ -8,7 +8,7 @@ import { timeoutSignal } from '../../../lib/timeout.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ActionOptions } from '../action.ts';
 import { serviceContainers } from '../service-containers.ts';
-import { sitesOf } from './baseline.ts';
+import { sitesOf, UNMEASURED_BASELINE } from './baseline.ts';
 import { checkReadiness } from './container-readiness.ts';
 import { createStartupChecks } from './startup-checks.ts';
 
@@ -40,7 +40,7 @@ interface FailoverTarget {
  * containers, and a warning for each service that is not ready. No state of a container is an error.
  */
 export async function waitForFailoverStartup(
-  engine: Pick<Engine, 'containers' | 'checkHealthNow'>,
+  engine: Pick<Engine, 'containers' | 'checkHealthNow' | 'exec'>,
   target: FailoverTarget,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<{ containers: Container[]; warnings: Problem[] }> {
@@ -56,7 +56,7 @@ export async function waitForFailoverStartup(
     network: CLUSTER_NETWORK,
     steadyOf: () => STEADY_MS,
     silent: new Set<string>(),
-    startupChecks: managesTraffic ? createStartupChecks(engine, undefined, signal) : undefined,
+    startupChecks: managesTraffic ? createStartupChecks(engine, UNMEASURED_BASELINE, signal) : undefined,
     baseline: undefined,
     signal: AbortSignal.any([signal, expired]),
   };

@@ -1,4 +1,5 @@
 import type { Container, Engine } from '../../../docker/engine.ts';
+import { mayAcceptConnections } from '../partial/running-programs.ts';
 import { type Baseline, databaseOf } from './baseline.ts';
 import { acceptsClients } from './probes.ts';
 
@@ -16,6 +17,13 @@ const SLOW_START_PAUSE_MS = 1_000;
 const NEW_DATABASE_WAIT_MS = 60_000;
 
 /**
+ * A health check can disturb a server that is still creating its files, or pass for a temporary server on
+ * loopback. So a container that may be starting for the first time gets no check until it listens. A worker
+ * never listens, so the wait is limited to Docker's default `start_interval`, which images must tolerate.
+ */
+const FIRST_START_GRACE_MS = 5_000;
+
+/**
  * Whether a container without a baseline should accept clients. A backup job may use the same image. On a
  * slow server, Docker's own health check passes before the data is initialized.
  */
@@ -29,13 +37,22 @@ function isStartingDatabase({ health, runsDatabaseServer, startedAt }: Container
  * because a health check over a socket also passes for the temporary server that initializes the data.
  */
 export function createStartupChecks(
-  engine: Pick<Engine, 'checkHealthNow'>,
+  engine: Pick<Engine, 'checkHealthNow' | 'exec'>,
   baseline: Baseline | undefined,
   signal: AbortSignal,
 ): StartupChecks {
   const failures = new Map<string, { check: 'database' | 'healthcheck'; retryAt: number }>();
   // Databases log each probe, so an accepted one is not repeated.
   const accepting = new Set<string>();
+
+  async function isInitializing(container: Container, run: string): Promise<boolean> {
+    const { exposedPorts, startedAt } = container;
+    if (baseline || !exposedPorts || accepting.has(run)) return false;
+    if (Date.now() - startedAt.getTime() >= FIRST_START_GRACE_MS) return false;
+    if (!(await mayAcceptConnections(engine, [container], signal))) return true;
+    accepting.add(run);
+    return false;
+  }
 
   async function runChecks(container: Container, run: string): ReturnType<StartupChecks> {
     const database = databaseOf(container);
@@ -46,8 +63,8 @@ export function createStartupChecks(
       accepting.add(run);
     }
     if (health === 'none' || health === 'healthy') return undefined;
-    const isHealthy = health === 'starting' && (await engine.checkHealthNow(container, { signal }));
-    return isHealthy ? undefined : 'healthcheck';
+    if (health !== 'starting' || (await isInitializing(container, run))) return 'healthcheck';
+    return (await engine.checkHealthNow(container, { signal })) ? undefined : 'healthcheck';
   }
 
   return async (container) => {

@@ -111,6 +111,8 @@ it.each(SERVERS)(
   },
 );
 
+const withoutSockets = { exec: async () => ({ exitCode: 0, stdout: '', stderr: '' }) };
+
 it.each([
   ['waits for a new database server', 'none', true, 0, 'database'],
   [
@@ -132,7 +134,35 @@ it.each([
     exposedPorts: [26257],
     networks: { default: '127.0.0.77' },
   };
-  const checks = createStartupChecks({ checkHealthNow: async () => false }, undefined, signal);
+  const checks = createStartupChecks(
+    { ...withoutSockets, checkHealthNow: async () => false },
+    undefined,
+    signal,
+  );
+  expect(await checks(container as unknown as Container)).toBe(expected);
+});
+
+it.each([
+  ['waits in a first start', {}, undefined, 'healthcheck'],
+  ['runs after five seconds', { startedAt: new Date(Date.now() - 5_000) }, undefined, undefined],
+  ['runs at once if the app ran before', {}, { serving: [], databases: {} }, undefined],
+  ['runs at once if it exposes no port', { exposedPorts: undefined }, undefined, undefined],
+  ['does not take a web port for ClickHouse', { exposedPorts: [8123] }, undefined, 'healthcheck'],
+])('the health check of a container that does not listen %s', async (_, fields, baseline, expected) => {
+  const container = {
+    id: 'worker',
+    state: 'running',
+    health: 'starting',
+    startedAt: new Date(),
+    exposedPorts: [3000],
+    networks: { default: '127.0.0.77' },
+    ...fields,
+  };
+  const checks = createStartupChecks(
+    { ...withoutSockets, checkHealthNow: async () => true },
+    baseline,
+    signal,
+  );
   expect(await checks(container as unknown as Container)).toBe(expected);
 });
 
