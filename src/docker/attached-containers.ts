@@ -219,8 +219,8 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
           })),
           ShmSize: HELPER_SHM_BYTES,
           CapDrop: ['ALL'],
-          // Commands that run as root read the files of other users.
-          CapAdd: ['DAC_OVERRIDE'],
+          // Entrypoints prepare the files of another user, and switch to that user. A tenant's may do so too.
+          CapAdd: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'SETGID', 'SETUID'],
           SecurityOpt: ['no-new-privileges:true'],
           ...(runtime && { Runtime: runtime }),
           ...(limits && {

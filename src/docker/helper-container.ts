@@ -2,10 +2,21 @@ import { DAY_MS } from '../lib/durations.ts';
 import type { HelperContainer } from './attached-containers.ts';
 import type { Engine } from './engine.ts';
 
-/** Runs a command in a helper container. `user` defaults to root. */
+export interface HelperCommandOptions {
+  /** Default: root. */
+  user?: string;
+  /** Entries of the form `NAME=value`, which are added to the image's. */
+  environment?: readonly string[];
+  workdir?: string;
+  input?: string;
+  tailBytes?: number;
+  timeoutMs?: number;
+}
+
+/** Runs a command in a helper container. */
 export type RunInHelper = (
   argv: readonly string[],
-  options?: { user?: string; input?: string; tailBytes?: number; timeoutMs?: number },
+  options?: HelperCommandOptions,
 ) => Promise<{ exitCode: number; stdout: string; stderr: string }>;
 
 /** A command may process a large database, so in practice only the caller's signal ends it. */
@@ -31,8 +42,10 @@ export async function withHelperContainer<T>(
   try {
     await engine.createHelper(container);
     const session = await engine.startAttached(name, { signal, tty: false });
-    const run: RunInHelper = (argv, { user = '0:0', timeoutMs = COMMAND_TIMEOUT_MS, ...options } = {}) =>
-      engine.exec(name, argv, { ...options, timeoutMs, signal, process: { User: user, WorkingDir: '/' } });
+    const run: RunInHelper = (argv, { user = '0:0', environment = [], workdir = '/', ...options } = {}) => {
+      const process = { User: user, Env: [...environment], WorkingDir: workdir };
+      return engine.exec(name, argv, { timeoutMs: COMMAND_TIMEOUT_MS, ...options, signal, process });
+    };
     return await work(run).finally(() => session.close());
   } finally {
     // This ignores the caller's signal, because the container must also be removed after an abort.

@@ -22,6 +22,8 @@ export interface DatabaseService {
   volumes: string[];
   environment?: Record<string, string>;
   command?: string[];
+  /** Each secret is the file `pathOf(NAME)`. */
+  secrets?: string[];
   user?: string;
 }
 
@@ -45,9 +47,10 @@ export async function createDatabaseHost(project: string) {
   async function releaseOf(name: string, service: DatabaseService) {
     const folder = join(root, name);
     await mkdir(folder, { recursive: true });
+    const secrets = Object.fromEntries((service.secrets ?? []).map((each) => [each, { file: pathOf(each) }]));
     await writeFile(
       join(folder, 'compose.yaml'),
-      dump({ services: { db: service }, volumes: { data: {}, home: {} } }),
+      dump({ services: { db: service }, volumes: { data: {}, home: {} }, secrets }).replaceAll('$', '$$$$'),
     );
     return { folder, project, images: { db: (await engine.imageId(service.image)) ?? '' } };
   }
@@ -79,9 +82,10 @@ export async function createDatabaseHost(project: string) {
 
     /** Starts the service as Compose would, and waits until `ready` succeeds in it. */
     async start(service: DatabaseService, ready = ['pg_isready', '--host', '127.0.0.1']): Promise<void> {
-      const { image, volumes, environment = {}, command = [], user } = service;
+      const { image, volumes, environment = {}, command = [], secrets = [], user } = service;
       const options = [
         ...volumes.flatMap((each) => ['--volume', each.startsWith('/') ? each : pathOf(each)]),
+        ...secrets.flatMap((name) => ['--volume', `${pathOf(name)}:/run/secrets/${name}:ro`]),
         ...Object.entries(environment).flatMap(([name, value]) => ['--env', `${name}=${value}`]),
         ...(user ? ['--user', user] : []),
       ];

@@ -100,8 +100,10 @@ export interface ImageConfig {
   id: string;
   /** Entries of the form `NAME=value`. */
   environment: readonly string[];
+  entrypoint: readonly string[];
   command: readonly string[];
   user: string;
+  workdir: string;
 }
 
 /** The facts that decide whether a local image is used instead of a pull or a build. */
@@ -166,8 +168,15 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
     async imageConfig(name, options) {
       const found = await inspect(name, options).catch(ignoreCode('not-found'));
       if (!found) return undefined;
-      const { Env, Cmd, User } = found.Config ?? {};
-      return { id: found.Id, environment: Env ?? [], command: Cmd ?? [], user: User ?? '' };
+      const { Env, Entrypoint, Cmd, User, WorkingDir } = found.Config ?? {};
+      return {
+        id: found.Id,
+        environment: Env ?? [],
+        entrypoint: [Entrypoint ?? []].flat(),
+        command: Cmd ?? [],
+        user: User ?? '',
+        workdir: WorkingDir ?? '',
+      };
     },
 
     async imageVolumes(name, options) {

@@ -10,7 +10,6 @@ import {
   POSTGRES_HOME,
 } from '../../../app/databases/locations.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
-import type { NumericUser } from '../../../docker/image-user.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { HOUR_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
@@ -124,7 +123,7 @@ async function convertInVolume(
   await onPhase('start', `starting PostgreSQL ${before.version}`);
   const data = await createWorkDirectory(volume, subpath);
   const dumpWith = (tools: PostgresTools) =>
-    withPostgresTools(site, { role: 'old', database: old, data }, (oldTools) =>
+    withPostgresTools(site, { role: 'old', database: old, data, canOpenData: true }, (oldTools) =>
       dumpAndRestore({
         old: oldTools,
         new: tools,
@@ -137,12 +136,11 @@ async function convertInVolume(
     );
   const { owner, dumped } = await withPostgresTools(
     site,
-    { role: 'new', database: next, data },
+    { role: 'new', database: next, data, canOpenData: method === 'reindex' },
     async (tools) => {
-      const user = await findServerUser(tools, next);
-      if (method === 'dump') return { owner: user, dumped: await dumpWith(tools) };
+      if (method === 'dump') return { owner: tools.serverUser, dumped: await dumpWith(tools) };
       await rebuildTextIndexes(tools, after.directory, onPhase);
-      return { owner: user, dumped: undefined };
+      return { owner: tools.serverUser, dumped: undefined };
     },
   );
   if (dumped) {
@@ -163,17 +161,4 @@ function provideHomeVolume({ provideVolume }: ConversionSite, { after }: LocalCo
   throw new CoveyError('refused', `Service ${after.service} has no volume at ${POSTGRES_HOME}.`, {
     hint: `Mount the volume with its data at ${POSTGRES_HOME}.`,
   });
-}
-
-/** Returns the IDs with which the server will run, or undefined if the image has no such user. */
-async function findServerUser(
-  { attempt }: PostgresTools,
-  { definition, image }: InspectedDatabase,
-): Promise<NumericUser | undefined> {
-  const configured = definition.user || image?.user || 'root';
-  // The entrypoint switches from root to this user.
-  const user = /^(root|0)(:|$)/.test(configured) ? 'postgres' : configured;
-  const { stdout } = await attempt(['sh', '-c', 'echo "$(id -u) $(id -g)"'], { user });
-  const [, uid, gid] = /^(\d{1,9}) (\d{1,9})$/.exec(stdout.trim()) ?? [];
-  return uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) };
 }

@@ -14,10 +14,13 @@ import {
   type ServerOptions,
   type Superusers,
   serverArguments,
+  sqlText,
   VOLUME_PATH,
   WORK_PATH,
   withServer,
 } from './postgres-server.ts';
+import { compareRowCounts, countRows } from './row-counts.ts';
+import { continueWalNames } from './wal-archive.ts';
 
 const STAGED_PATH = `${WORK_PATH}/${STAGED_NAME}`;
 const MAX_JOBS = 8;
@@ -61,6 +64,8 @@ const clusterSchema = z.object({
   checksums: z.string(),
   prepared: z.number(),
   slots: z.number(),
+  /** The settings from `ALTER ROLE ALL`, as `NAME=value`. */
+  defaults: z.array(z.string()).nullable(),
 });
 
 /** A connection limit of -2 marks the rest of an interrupted `DROP DATABASE`. */
@@ -69,15 +74,8 @@ const CLUSTER_QUERY = `SELECT jsonb_build_object(
     FROM (SELECT *, pg_encoding_to_char(encoding) AS charset FROM pg_database WHERE datconnlimit <> -2) d),
   'checksums', current_setting('data_checksums'),
   'prepared', (SELECT count(*) FROM pg_prepared_xacts),
-  'slots', (SELECT count(*) FROM pg_replication_slots));`;
-
-/** Counts the large objects and the rows of each table. An extension fills its own tables, by version. */
-const COUNT_QUERY = `SELECT format('SELECT jsonb_build_array(%L::text, count(*)) FROM ONLY %s', c.oid::regclass, c.oid::regclass)
-FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-WHERE c.oid = 'pg_largeobject_metadata'::regclass
-  OR relkind = 'r' AND relpersistence <> 't' AND nspname NOT IN ('pg_catalog', 'information_schema')
-  AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')
-\\gexec`;
+  'slots', (SELECT count(*) FROM pg_replication_slots),
+  'defaults', (SELECT setconfig FROM pg_db_role_setting WHERE setdatabase = 0 AND setrole = 0));`;
 
 /**
  * Recent minor versions mark each column with this option, and their dumps omit it. A `pg_dump` that
@@ -132,16 +130,20 @@ export async function dumpAndRestore(options: DumpOptions): Promise<DumpResult> 
     await next.run(['initdb', ...initdbArguments(cluster, users)]);
     await next.run(['cp', posix.join(VOLUME_PATH, subpath, 'postgresql.auto.conf'), STAGED_PATH]);
     const notes = await disableRemovedSettings(next, newServer);
+    notes.push(
+      ...(await continueWalNames({ tools: old, directory }, { tools: next, directory: STAGED_PATH })),
+    );
     if (cluster.slots > 0) notes.push('Its replication slots are gone, so set up their consumers again.');
     return withServer(next, newServer, async () => {
       await onPhase('roles', 'copying the roles');
       await copyRoles(options, users);
       let rows = 0;
       for (const database of names) rows += await copyDatabase(options, { ...source, database });
-      const query = 'SELECT count(*) FROM pg_subscription;';
-      const [subscriptions] = await queryJson(next, { ...source, port: next.port }, query);
+      const target = { ...source, port: next.port };
+      const [subscriptions] = await queryJson(next, target, 'SELECT count(*) FROM pg_subscription;');
       if (subscriptions !== 0)
         notes.push('Its subscriptions are disabled, until you enable and refresh them.');
+      if (cluster.defaults) notes.push(...(await copyDefaultsOfAllRoles(next, target, cluster.defaults)));
       return { rows, notes };
     });
   });
@@ -211,9 +213,13 @@ const REMOVED_SETTING =
 
 /** Comments out the settings in the volume that the new version no longer has. Returns a note for them. */
 async function disableRemovedSettings(tools: PostgresTools, server: ServerOptions): Promise<string[]> {
-  const { stderr } = await tools.attempt(['postgres', '-C', 'port', ...serverArguments(tools, server)]);
+  const { environment } = tools.launch;
+  const argv = ['postgres', '-C', 'port', ...serverArguments(tools, server)];
+  const { stderr } = await tools.attempt(argv, { environment });
   const removed = [...stderr.matchAll(REMOVED_SETTING)];
-  for (const [, , file = '', line] of removed) await tools.run(['sed', '-i', `${line}s/^/# /`, file]);
+  // `sed` would replace a link, and leave the file that it leads to unchanged.
+  for (const [, , file = '', line] of removed)
+    await tools.run(['sh', '-c', 'sed -i "$1" "$(readlink -f "$2")"', 'sh', `${line}s/^/# /`, file]);
   const names = [...new Set(removed.map(([, name]) => name))].join(', ');
   return names === '' ? [] : [`These settings no longer exist, and are commented out: ${names}.`];
 }
@@ -234,6 +240,26 @@ function copyRoles({ old, new: next }: DumpOptions, { bootstrap, login }: Superu
   ]);
 }
 
+/**
+ * Copies the settings from `ALTER ROLE ALL`, which `pg_dumpall` omits. Returns a note for those that no longer
+ * exist. The catalog's entries are copied as they are, because `ALTER ROLE` would quote a list as one value.
+ */
+async function copyDefaultsOfAllRoles(
+  tools: PostgresTools,
+  target: Connection,
+  defaults: readonly string[],
+): Promise<string[]> {
+  const script = `WITH settings AS (
+  SELECT entry, name, name LIKE '%.%' OR current_setting(name, true) IS NOT NULL AS is_known
+  FROM unnest(ARRAY[${defaults.map(sqlText).join(', ')}]::text[]) entry, split_part(entry, '=', 1) name
+), copied AS (
+  INSERT INTO pg_db_role_setting SELECT 0, 0, array_agg(entry) FROM settings WHERE is_known HAVING count(*) > 0
+)
+SELECT to_jsonb(name) FROM settings WHERE NOT is_known;`;
+  const names = (await queryJson(tools, target, script)).join(', ');
+  return names === '' ? [] : [`These settings from \`ALTER ROLE ALL\` no longer exist: ${names}.`];
+}
+
 /** Streams the tables, builds the indexes in parallel, and returns the verified number of rows. */
 async function copyDatabase({ new: tools, cpus, onPhase }: DumpOptions, source: Connection): Promise<number> {
   const { database } = source;
@@ -252,14 +278,10 @@ async function copyDatabase({ new: tools, cpus, onPhase }: DumpOptions, source: 
   const create = ['postgres', 'template1'].includes(database) ? ['--create', '--clean'] : ['--create'];
   const other = { ...target, database: database === 'postgres' ? 'template1' : 'postgres' };
   const indexFile = `${WORK_PATH}/post-data`;
-  const countRows = async (connection: Connection) =>
-    new Map(
-      z.array(z.tuple([z.string(), z.number()])).parse(await queryJson(tools, connection, COUNT_QUERY)),
-    );
 
   await onPhase('data', `copying database ${database}`);
   const [expected] = await Promise.all([
-    countRows(source),
+    countRows(tools, source),
     tools.run([...dump, '--section=post-data', '--no-sync', '--file', indexFile]),
     runPipeline(tools, [
       [...dump, '--create', '--section=pre-data', '--section=data'],
@@ -269,17 +291,15 @@ async function copyDatabase({ new: tools, cpus, onPhase }: DumpOptions, source: 
   await onPhase('indexes', `building the indexes of database ${database}`);
   await tools.run([...restore(target), jobs, indexFile]);
   // Most servers have two databases without tables.
-  if (expected.size === 1 && [...expected.values()][0] === 0) return 0;
+  if (expected.length === 1 && expected[0]?.rows === 0) return 0;
   await onPhase('verify', `counting the rows of database ${database}`);
   const [actual] = await Promise.all([
-    countRows(target),
+    countRows(tools, target),
     tools.run(['vacuumdb', '--analyze-only', '--quiet', jobs, '--dbname', connectionString(target)]),
   ]);
-  for (const [table, rows] of expected)
-    if (actual.get(table) !== rows)
-      throw new CoveyError(
-        'failed',
-        `Table ${table} of database ${database} has ${rows} rows, but its copy has ${actual.get(table) ?? 0}.`,
-      );
-  return [...expected.values()].reduce((sum, rows) => sum + rows, 0);
+  return compareRowCounts(
+    tools,
+    { connection: source, tables: expected },
+    { connection: target, tables: actual },
+  );
 }

@@ -1,10 +1,16 @@
 import { posix } from 'node:path';
 import type { HelperContainer } from '../../../docker/attached-containers.ts';
-import { type RunInHelper, withHelperContainer } from '../../../docker/helper-container.ts';
+import {
+  type HelperCommandOptions,
+  type RunInHelper,
+  withHelperContainer,
+} from '../../../docker/helper-container.ts';
+import type { NumericUser } from '../../../docker/image-user.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { withOutput } from '../../../lib/output-block.ts';
+import { joinSentences, withOutput } from '../../../lib/output-block.ts';
 import { pollWithoutTimeout } from '../../../lib/retry.ts';
 import { type DataDirectory, WORK_DIRECTORY_NAME } from './data-directory.ts';
+import { runEntrypoint, type ServerLaunch } from './entrypoint.ts';
 import { type DatabaseSite, type HelperRole, helperNameOf, type InspectedDatabase } from './inspect.ts';
 
 /** The paths in a helper container: the volume with the data, and a short link to the work directory. */
@@ -37,27 +43,56 @@ const ISOLATING_SETTINGS = {
 /** These override the settings of a role or a database, which are meant for the app. */
 const SESSION_OPTIONS = '-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off';
 
-/** PostgreSQL needs an account for its user, and the owner of the data may have none in this image. */
+/**
+ * PostgreSQL needs an account for its user, and the owner of the data may have none in this image. The
+ * account `postgres` gets the owner's IDs, so that an entrypoint does not give the data to another user.
+ */
 const SETUP_SCRIPT = `set -e
 ln -s "$3" ${WORK_PATH}
+sed -i "s/^postgres:[^:]*:[^:]*:[^:]*:/postgres:x:$1:$2:/" /etc/passwd
 grep -q "^[^:]*:[^:]*:$1:" /etc/passwd || echo "covey:x:$1:$2::/tmp:/bin/sh" >> /etc/passwd`;
+
+/**
+ * The entrypoint of a new major version gets this directory as `PGDATA`. It would initialize an empty one,
+ * and might reject or upgrade the old one. The directory has the new version's number, and links to the old
+ * configuration, but no tables.
+ */
+const CONFIGURATION_PATH = `${WORK_PATH}/configuration`;
+const CONFIGURATION_SCRIPT = `set -e
+mkdir ${CONFIGURATION_PATH}
+cd ${CONFIGURATION_PATH}
+ln -s "$1"/* .
+rm base global PG_VERSION
+echo "$2" > PG_VERSION`;
 
 /** The programs of one image. They run as the owner of the data. */
 export interface PostgresTools {
   /** Returns a command's output. @throws CoveyError `failed`, with the end of its error output */
-  run(argv: readonly string[], input?: string): Promise<string>;
-  /** Like `run`, but returns a failure, and can select another user. */
+  run(argv: readonly string[], options?: HelperCommandOptions): Promise<string>;
+  /** Like `run`, but returns a failure. */
   attempt: RunInHelper;
-  /** The options that the service's command passes to the server. */
-  serviceFlags: readonly string[];
+  launch: ServerLaunch;
+  /** The IDs with which the service will run its server, or undefined if the image has no such user. */
+  serverUser: NumericUser | undefined;
   port: number;
   signal: AbortSignal;
 }
 
-/** Runs `work` in a container of a database's image, with the service's volumes and configuration files. */
+interface ToolOptions {
+  role: HelperRole;
+  database: InspectedDatabase;
+  data: DataDirectory;
+  /** False if the image has another major version than the data. */
+  canOpenData: boolean;
+}
+
+/**
+ * Runs `work` in a container of a database's image, with the service's volumes and configuration files,
+ * after the service's entrypoint has prepared the container.
+ */
 export async function withPostgresTools<T>(
   site: DatabaseSite,
-  { role, database, data }: { role: HelperRole; database: InspectedDatabase; data: DataDirectory },
+  { role, database, data, canOpenData }: ToolOptions,
   work: (tools: PostgresTools) => Promise<T>,
 ): Promise<T> {
   const { engine, project, signal } = site;
@@ -68,27 +103,75 @@ export async function withPostgresTools<T>(
   const mounts = [volume, ...(await serviceMountsOf(site, database))];
   const container = { name: helperNameOf(project, role), project, image: image.id, mounts };
   const { uid, gid } = data.owner;
-  const start = async (inHelper: RunInHelper): Promise<T> => {
-    const attempt: RunInHelper = (argv, options) => inHelper(argv, { user: `${uid}:${gid}`, ...options });
-    const runAs = (run: RunInHelper) => async (argv: readonly string[], input?: string) => {
-      const { exitCode, stdout, stderr } = await run(argv, input === undefined ? {} : { input });
+  const owner = `${uid}:${gid}`;
+  const configuredUser = definition.user || image.user || 'root';
+  const startsAsRoot = /^(root|0)(:|$)/.test(configuredUser);
+  const dataPath = posix.join(VOLUME_PATH, data.subpath);
+  const checked =
+    (attempt: RunInHelper): PostgresTools['run'] =>
+    async (argv, options) => {
+      const { exitCode, stdout, stderr } = await attempt(argv, options);
       if (exitCode === 0) return stdout;
       const message = `A command in the image ${description.image} exited with status ${exitCode}.`;
       throw new CoveyError('failed', withOutput(message, (stderr || stdout).slice(-ERROR_OUTPUT_BYTES)));
     };
-    const workDirectory = posix.join(VOLUME_PATH, data.subpath, WORK_DIRECTORY_NAME);
-    await runAs(inHelper)(['sh', '-c', SETUP_SCRIPT, 'sh', `${uid}`, `${gid}`, workDirectory]);
-    for (const [path, content] of Object.entries(definition.inlineFiles))
-      await runAs(inHelper)(['sh', '-c', 'mkdir -p "$(dirname "$1")" && cat > "$1"', 'sh', path], content);
-    return work({
-      run: runAs(attempt),
-      attempt,
-      serviceFlags: serviceFlagsOf(database),
-      port: PORTS[role],
+
+  const prepare = async (inHelper: RunInHelper): Promise<PostgresTools> => {
+    const attempt: RunInHelper = (argv, options) => inHelper(argv, { user: owner, ...options });
+    const [run, runAsRoot] = [checked(attempt), checked(inHelper)];
+    // The entrypoint switches from root to this user.
+    const serverUser = await findUser(inHelper, startsAsRoot ? 'postgres' : configuredUser);
+    await runAsRoot([
+      'sh',
+      '-c',
+      SETUP_SCRIPT,
+      'sh',
+      `${uid}`,
+      `${gid}`,
+      posix.join(dataPath, WORK_DIRECTORY_NAME),
+    ]);
+    for (const [path, input] of Object.entries(definition.inlineFiles))
+      await runAsRoot(['sh', '-c', 'mkdir -p "$(dirname "$1")" && cat > "$1"', 'sh', path], { input });
+    if (!canOpenData) await run(['sh', '-c', CONFIGURATION_SCRIPT, 'sh', dataPath, description.version]);
+    const directory = canOpenData ? description.directory : CONFIGURATION_PATH;
+    const user = startsAsRoot ? configuredUser : owner;
+    const launch = await runEntrypoint({
+      attempt: inHelper,
+      runAsRoot,
+      definition,
+      image,
+      user,
+      directory,
       signal,
+    });
+    // Without the data, the entrypoint has created an empty database, whose copy would replace the real one.
+    if (
+      canOpenData &&
+      (await inHelper(['test', '-d', posix.join(directory, WORK_DIRECTORY_NAME)])).exitCode !== 0
+    )
+      throw new CoveyError('refused', `A helper container does not find the data at ${directory}.`, {
+        hint: 'Mount the complete volume, without `subpath`, and select the directory in it with `PGDATA`.',
+      });
+    return { run, attempt, launch, serverUser, port: PORTS[role], signal };
+  };
+
+  const start = async (inHelper: RunInHelper): Promise<T> => {
+    const tools = await prepare(inHelper);
+    const { failure } = tools.launch;
+    return work(tools).catch((thrown: unknown) => {
+      if (failure === undefined || !(thrown instanceof CoveyError) || thrown.code !== 'failed') throw thrown;
+      const context = `The cause may be in the image ${description.image}.`;
+      throw new CoveyError('failed', joinSentences([thrown.message, context, failure]), { cause: thrown });
     });
   };
   return withHelperContainer(engine, { ...container, ...definition.confinement }, start, signal);
+}
+
+/** Returns the IDs of a user in the image, or undefined if it has no such user. */
+async function findUser(attempt: RunInHelper, user: string): Promise<NumericUser | undefined> {
+  const { stdout } = await attempt(['sh', '-c', 'echo "$(id -u) $(id -g)"'], { user });
+  const [, uid, gid] = /^(\d{1,9}) (\d{1,9})$/.exec(stdout.trim()) ?? [];
+  return uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) };
 }
 
 /** Only covey's volumes are writable, because no snapshot could undo a change to anything else. */
@@ -106,15 +189,12 @@ async function serviceMountsOf(
   return mounts;
 }
 
-/** The official entrypoint passes a command that starts with an option to `postgres`. */
-function serviceFlagsOf({ definition, image }: InspectedDatabase): string[] {
-  const command = definition.command ?? (definition.entrypoint ? [] : (image?.command ?? []));
-  const words = [...(definition.entrypoint ?? ['postgres']), ...command];
-  const first = words.findIndex(
-    (word, index) => word.startsWith('-') && posix.basename(words[index - 1] ?? '') === 'postgres',
-  );
-  return first < 0 ? [] : words.slice(first);
-}
+/** Runs `postgres` with the variables of the service's server, and returns its output. */
+export const runPostgres = (
+  { run, launch: { environment } }: PostgresTools,
+  args: readonly string[],
+  options?: { input: string },
+): Promise<string> => run(['postgres', ...args], { ...options, environment });
 
 /** The data directory of a temporary server, and the settings that replace those of the service. */
 export interface ServerOptions {
@@ -126,13 +206,13 @@ export interface ServerOptions {
 
 /** Returns the arguments of `postgres`. The last value of a setting applies. */
 export function serverArguments(
-  { serviceFlags, port }: PostgresTools,
+  { launch, port }: PostgresTools,
   { directory, configFile, settings }: ServerOptions,
 ): string[] {
   const overrides = { ...ISOLATING_SETTINGS, ...settings, data_directory: directory, port };
   return [
     ...['-D', directory, ...(configFile ? ['-c', `config_file=${configFile}`] : [])],
-    ...serviceFlags,
+    ...launch.flags,
     ...Object.entries(overrides).flatMap(([name, value]) => ['-c', `${name}=${value}`]),
   ];
 }
@@ -146,8 +226,11 @@ export async function withServer<T>(
   options: ServerOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  const { attempt, run, port, signal } = tools;
-  const exited = attempt(['postgres', ...serverArguments(tools, options)], { tailBytes: ERROR_OUTPUT_BYTES });
+  const { attempt, run, launch, port, signal } = tools;
+  const exited = attempt(['postgres', ...serverArguments(tools, options)], {
+    environment: launch.environment,
+    tailBytes: ERROR_OUTPUT_BYTES,
+  });
   const failure = exited.then(({ exitCode, stderr }) => {
     throw new CoveyError('failed', withOutput(`PostgreSQL exited with status ${exitCode}.`, stderr));
   });
@@ -173,10 +256,8 @@ export async function findSuperusers(tools: PostgresTools, options: ServerOption
   const nameOf = (condition: string) =>
     `(SELECT encode(convert_to(rolname::text, 'UTF8'), 'hex') FROM pg_authid WHERE ${condition} ORDER BY oid LIMIT 1)`;
   const query = `SELECT ${nameOf('oid = 10')} AS bootstrap, ${nameOf('rolsuper AND rolcanlogin')} AS login\n`;
-  const output = await tools.run(
-    ['postgres', '--single', ...serverArguments(tools, options), 'template1'],
-    query,
-  );
+  const args = ['--single', ...serverArguments(tools, options), 'template1'];
+  const output = await runPostgres(tools, args, { input: query });
   const [bootstrap, login] = ['bootstrap', 'login'].map((column) =>
     Buffer.from(new RegExp(`${column} = "([0-9a-f]+)"`).exec(output)?.[1] ?? '', 'hex').toString(),
   );
@@ -203,6 +284,10 @@ export const psqlCommand = (connection: Connection): string[] => [
   ...['--set', 'ON_ERROR_STOP=1', '--set', 'VERBOSITY=terse', '--dbname', connectionString(connection)],
 ];
 
+/** Returns an SQL expression for a text. It is safe under any encoding and any setting for backslashes. */
+export const sqlText = (text: string): string =>
+  `convert_from(decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
+
 /** Runs a script, each of whose result rows is one JSON value. */
 export async function queryJson(
   tools: PostgresTools,
@@ -210,6 +295,6 @@ export async function queryJson(
   script: string,
 ): Promise<unknown[]> {
   const preamble = "SET client_encoding = 'UTF8'; SET search_path = pg_catalog;\n";
-  const lines = (await tools.run(psqlCommand(connection), preamble + script)).split('\n');
+  const lines = (await tools.run(psqlCommand(connection), { input: preamble + script })).split('\n');
   return lines.filter((line) => line !== '').map((line) => JSON.parse(line));
 }

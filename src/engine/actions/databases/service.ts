@@ -3,16 +3,20 @@ import { z } from 'zod';
 import { serviceLimitsOf } from '../../../access/service-limits.ts';
 import type { DatabaseMount } from '../../../app/databases/description.ts';
 import type { HelperContainer } from '../../../docker/attached-containers.ts';
+import { unescapeDollars } from '../../../docker/compose/model.ts';
+import { secretTargetOf } from '../../../docker/compose/secret-files.ts';
 import type { TenantRunSettings } from '../../../docker/compose/tenancy.ts';
 
 const text = z.string().nullish();
 const words = z.array(z.string()).nullish();
+const references = z.array(z.looseObject({ source: z.string(), target: text })).nullish();
 
 const serviceSchema = z.looseObject({
   environment: z.record(z.string(), z.string().nullable()).nullish(),
   entrypoint: words,
   command: words,
   user: text,
+  working_dir: text,
   volumes: z
     .array(
       z.looseObject({
@@ -24,18 +28,23 @@ const serviceSchema = z.looseObject({
       }),
     )
     .nullish(),
-  configs: z.array(z.looseObject({ source: z.string(), target: text })).nullish(),
+  configs: references,
+  secrets: references,
 });
 
 const modelSchema = z.looseObject({
   services: z.record(z.string(), serviceSchema).default({}),
   volumes: z.record(z.string(), z.looseObject({ name: text }).nullable()).nullish(),
   configs: z.record(z.string(), z.looseObject({ file: text, content: text })).nullish(),
+  secrets: z.record(z.string(), z.looseObject({ file: text })).nullish(),
 });
 
 /** The parts of a compose service that its database server depends on. */
 export interface ServiceDefinition
-  extends Pick<z.output<typeof serviceSchema>, 'environment' | 'entrypoint' | 'command' | 'user'> {
+  extends Pick<
+    z.output<typeof serviceSchema>,
+    'environment' | 'entrypoint' | 'command' | 'user' | 'working_dir'
+  > {
   mounts: (DatabaseMount & { isReadOnly: boolean })[];
   /** Path in the container -> the text of a config that the compose file contains. */
   inlineFiles: Record<string, string>;
@@ -52,7 +61,7 @@ export function serviceDefinitionsOf(
   tenant: TenantRunSettings | undefined,
   copies: Readonly<Record<string, string>> = {},
 ): Map<string, ServiceDefinition> {
-  const { services, volumes, configs } = modelSchema.parse(model);
+  const { services, volumes, configs, secrets } = modelSchema.parse(unescapeDollars(model));
   const define = (service: z.output<typeof serviceSchema>): ServiceDefinition => {
     const definition: ServiceDefinition = {
       ...service,
@@ -76,6 +85,11 @@ export function serviceDefinitionsOf(
       const target = posix.resolve('/', config.target || config.source);
       if (file) definition.mounts.push({ type: 'bind', source: file, subpath: '', target, isReadOnly: true });
       else if (content) definition.inlineFiles[target] = content;
+    }
+    for (const secret of service.secrets ?? []) {
+      const source = secrets?.[secret.source]?.file;
+      const target = secretTargetOf(secret);
+      if (source) definition.mounts.push({ type: 'bind', source, subpath: '', target, isReadOnly: true });
     }
     return definition;
   };

@@ -34,6 +34,9 @@ async function derive(base: string, name: string, lines: string): Promise<string
   return tag;
 }
 
+/** Each Debian release has another major version, so an image can only claim to have another library. */
+const CLAIM_MUSL = `RUN printf '#!/bin/sh\\necho "musl libc (x86_64)"' > /usr/bin/ldd`;
+
 async function createData(service: DatabaseService, script = ''): Promise<void> {
   await host.start(service);
   await host.sql(`CREATE TABLE notes AS SELECT generate_series(1, 1000) AS id; ${script}`);
@@ -90,6 +93,9 @@ CREATE POLICY few ON notes USING (id <= 3);
 SELECT lo_from_bytea(4711, 'large');
 ALTER DATABASE latin SET default_transaction_read_only = on;
 ALTER ROLE CURRENT_USER SET statement_timeout = '1h';
+ALTER ROLE ALL SET search_path = public, "it's";
+ALTER ROLE ALL SET shop.mode = 'a=b';
+ALTER ROLE ALL SET force_parallel_mode = off;
 \\connect template1
 CREATE TABLE inherited AS SELECT 1 AS id;
 \\connect postgres
@@ -118,8 +124,14 @@ it('carries roles, passwords, databases, extensions, sequences and settings from
   const warnings = await host.convert(postgres(15, custom), postgres(17, custom));
 
   const notes = warnings.map(({ message }) => message).join('\n');
-  for (const word of ['promote_trigger_file', 'vacuum_defer_cleanup_age', 'replication slots'])
+  for (const word of [
+    'promote_trigger_file',
+    'vacuum_defer_cleanup_age',
+    'force_parallel_mode',
+    'replication slots',
+  ])
     expect(notes).toContain(word);
+  expect(notes).not.toContain('base backup');
   expect(await readdir(directory)).not.toContain('.covey-conversion');
   await host.start(postgres(17, custom));
   const facts = `SHOW server_version_num; SHOW max_connections; SHOW random_page_cost; SHOW fsync;
@@ -138,6 +150,7 @@ it('carries roles, passwords, databases, extensions, sequences and settings from
     `${ODD_NAME}|UTF8|en_US.utf8||"shop owner"`,
     'latin|LATIN1|C||legacy',
   ]);
+  expect(await host.sql('SHOW search_path; SHOW shop.mode', owner)).toBe(`public, "it's"\na=b`);
   expect(await host.sql('TABLE inherited', `${owner} dbname=template1`)).toBe('1');
   expect(await host.sql('TABLE maintenance', `${owner} dbname=postgres`)).toBe('2');
   expect(await host.sql('SHOW default_transaction_read_only', `${owner} dbname=latin`)).toBe('on');
@@ -208,10 +221,162 @@ it.each([
     script: 'CREATE EXTENSION adminpack;',
     error: /extension "adminpack" is not available/,
   },
+  {
+    cause: 'an extension has a table that a dump omits',
+    script: 'CREATE EXTENSION pg_trgm; ALTER EXTENSION pg_trgm ADD TABLE notes;',
+    error: /public\.notes of database postgres has 1000 rows, but was not copied.*extension pg_trgm/,
+  },
 ])('fails and leaves the old data usable if $cause', async ({ script, error }) => {
   await createData(postgres(15), script);
   await expect(host.convert(postgres(15), postgres(17))).rejects.toThrow(error);
   await expectNotes(postgres(15));
+});
+
+/** Returns a Dockerfile line that writes a file. */
+const addFile = (path: string, text: string): string =>
+  `RUN echo ${Buffer.from(text).toString('base64')} | base64 -d > ${path} && chmod 755 ${path}\n`;
+
+it('accepts that a new version of an extension has other rows, but not that added rows are lost', async () => {
+  const withExtension = async (major: 15 | 17, script: string) => {
+    const path = `/usr/share/postgresql/${major}/extension/units`;
+    const shared = `CREATE TABLE custom (id int); INSERT INTO custom VALUES (0);
+      SELECT pg_extension_config_dump('custom', 'WHERE id > 0');`;
+    const lines =
+      addFile(`${path}.control`, `default_version = '${major}'`) +
+      addFile(`${path}--${major}.sql`, shared + script);
+    return postgres(major, { image: await derive(images[major], `units-${major}`, lines) });
+  };
+  const table = (name: string, rows: number) => `CREATE TABLE ${name} AS SELECT generate_series(1, ${rows});`;
+  const old = await withExtension(15, table('shrinks', 5) + table('grows', 5) + table('obsolete', 5));
+  const next = await withExtension(17, table('shrinks', 3) + table('grows', 9));
+  await createData(
+    old,
+    'CREATE EXTENSION units; INSERT INTO custom VALUES (7); INSERT INTO grows VALUES (0);',
+  );
+  await expect(host.convert(old, next)).rejects.toMatchObject({
+    code: 'refused',
+    message: expect.stringMatching(/public\.grows .* has 6 rows, but its copy has 9.*extension units/),
+  });
+  await host.start(old);
+  await host.sql('DELETE FROM grows WHERE generate_series = 0');
+  await host.stop();
+
+  await host.convert(old, next);
+
+  await host.start(next);
+  expect(await host.sql('SELECT sum(id) FROM custom; SELECT count(*) FROM pg_database')).toBe('7\n3');
+});
+
+it('archives the WAL of the new version under new names, and asks for a base backup', async () => {
+  const archive = '/var/lib/postgresql/data/archive';
+  const command = [
+    ...['-c', 'archive_mode=on'],
+    ...['-c', `archive_command=mkdir -p ${archive} && test ! -e ${archive}/%f && touch ${archive}/%f`],
+  ];
+  await createData(postgres(15, { command }), 'SELECT pg_switch_wal();');
+  const archived = async () => (await readdir(join(host.pathOf('data'), 'archive'))).sort();
+  const before = await archived();
+  expect(before).toContain('000000010000000000000001');
+
+  const warnings = await host.convert(postgres(15, { command }), postgres(17, { command }));
+
+  expect(warnings.map(({ message }) => message)).toEqual([expect.stringContaining('new base backup')]);
+  expect(await archived()).toEqual(before);
+  await host.start(postgres(17, { command }));
+  const first = await host.sql('INSERT INTO notes VALUES (0); SELECT pg_walfile_name(pg_switch_wal() - 1)');
+  expect(first).toMatch(/^0000000100000001/);
+  await expect.poll(archived, { timeout: 30_000 }).toContain(first);
+});
+
+/** Like that of Immich's image, it writes the file that the command names, and includes the data's own. */
+const CONFIGURING_ENTRYPOINT = `#!/bin/sh
+set -e
+[ ! -e "$PGDATA/PG_VERSION" ] || [ "$(cat "$PGDATA/PG_VERSION")" = "$PG_MAJOR" ]
+cat "$POSTGRES_PASSWORD_FILE" > /dev/null
+printf '%s\\n' "include_if_exists '$PGDATA/postgresql.conf'" "include_if_exists '$PGDATA/override.conf'" \\
+  "shop.storage = '$STORAGE'" > /etc/generated.conf
+export SHOP_KEY=unlocked
+exec docker-entrypoint.sh "$@" -c shop.flag=added`;
+
+/** A restore and a re-index fail unless the server has everything that the entrypoint provides. */
+const DEPENDS_ON_ENTRYPOINT = `
+CREATE FUNCTION has_key() RETURNS bool LANGUAGE plpgsql AS $$
+  BEGIN COPY (SELECT WHERE false) TO PROGRAM 'test "$SHOP_KEY" = unlocked'; RETURN true; END $$;
+CREATE FUNCTION checked(id int) RETURNS int IMMUTABLE LANGUAGE sql AS $$
+  SELECT id / (current_setting('shop.storage') = '$sd' AND current_setting('shop.flag') = 'added'
+    AND public.has_key())::int $$;
+CREATE TABLE guarded AS SELECT 1 AS id;
+CREATE INDEX ON guarded (checked(id));`;
+
+it('converts and re-indexes with an image whose entrypoint configures the server', async () => {
+  const password = host.pathOf('password');
+  await writeFile(password, 'sesame');
+  const configured = async (major: 15 | 17, name: string, more = ''): Promise<DatabaseService> => {
+    const lines = `${addFile('/srv/configure', CONFIGURING_ENTRYPOINT)}${more}
+      WORKDIR /srv
+      ENTRYPOINT ["./configure"]
+      CMD ["postgres", "-c", "config_file=/etc/generated.conf"]`;
+    return {
+      image: await derive(images[major], name, lines),
+      volumes: [CLASSIC],
+      secrets: ['password'],
+      environment: { STORAGE: '$sd', POSTGRES_PASSWORD_FILE: '/run/secrets/password' },
+    };
+  };
+  const old = await configured(15, 'configured-15');
+  const next = await configured(17, 'configured-17');
+  const otherBase = await configured(
+    17,
+    'configured-musl',
+    `${CLAIM_MUSL} && usermod --uid 70 postgres && chown postgres /var/run/postgresql`,
+  );
+  await createData(old, DEPENDS_ON_ENTRYPOINT);
+  await writeFile(join(host.pathOf('data'), 'override.conf'), 'vacuum_defer_cleanup_age = 1\n');
+
+  const warnings = await host.convert(old, next);
+
+  expect(warnings.map(({ message }) => message).join()).toContain('vacuum_defer_cleanup_age');
+  await expectNotes(next);
+  await host.convert(next, otherBase);
+  await expectNotes(otherBase);
+});
+
+it.each([
+  [
+    'starts the server in the background',
+    'docker-entrypoint.sh postgres "$@" & until pg_isready; do sleep 1; done; wait',
+  ],
+  ['fails without a network', 'getent hosts db && exec docker-entrypoint.sh postgres "$@"'],
+])('converts the data of a service whose command %s', async (_, script) => {
+  const command = ['sh', '-c', script];
+  await createData(postgres(15));
+  await host.convert(postgres(15, { command }), postgres(17, { command }));
+  await expectNotes(postgres(17));
+});
+
+it("quotes an entrypoint's failure if the server does not start without it", async () => {
+  const environment = { POSTGRES_PASSWORD_FILE: '/missing' };
+  const next = postgres(17, { environment, command: ['-c', 'config_file=/etc/generated.conf'] });
+  await createData(postgres(15));
+  await expect(host.convert(postgres(15), next)).rejects.toThrow(
+    /generated\.conf.*entrypoint.* exited with status 1 .*\/missing/s,
+  );
+  await expectNotes(postgres(15));
+});
+
+it('refuses to convert a directory that the helper container cannot mount', async () => {
+  await createData(postgres(15, { environment: { PGDATA: '/var/lib/postgresql/data/inner' } }));
+  const mount = {
+    type: 'volume',
+    source: 'data',
+    target: '/var/lib/postgresql/data',
+    volume: { subpath: 'inner' },
+  };
+  const volumes = [mount as unknown as string];
+  await expect(host.convert(postgres(15, { volumes }), postgres(17, { volumes }))).rejects.toThrow(
+    /does not find the data/,
+  );
+  expect(await readFile(join(host.pathOf('data'), 'inner/PG_VERSION'), 'utf8')).toBe('15\n');
 });
 
 it('fails if the copy has fewer rows than the original', async () => {
@@ -243,12 +408,7 @@ it("converts between images with Alpine's shell and tools", async () => {
 });
 
 it('rebuilds the text indexes if the C library changes, and reports duplicates', async () => {
-  // Each Debian release has another major version, so this image only claims to have another library.
-  const image = await derive(
-    images[17],
-    'libc',
-    `RUN printf '#!/bin/sh\\necho "musl libc (x86_64)"' > /usr/bin/ldd`,
-  );
+  const image = await derive(images[17], 'libc', CLAIM_MUSL);
   const indexes = "SELECT pg_relation_filenode('words_word'), pg_relation_filenode('words_id')";
   await host.start(postgres(17));
   // The index on `word` lacks a row, as if a search had taken the wrong branch.

@@ -5,6 +5,8 @@ set -eu
 
 case "$1" in -*) set -- postgres "$@" ;; esac
 [ "$1" = postgres ] || exec "$@"
+# As in the official image, every start reads this file, although only the first one needs the password.
+[ -z "${POSTGRES_PASSWORD_FILE:-}" ] || POSTGRES_PASSWORD=$(cat "$POSTGRES_PASSWORD_FILE")
 mkdir -p "$PGDATA"
 chmod 700 "$PGDATA"
 if [ "$(id -u)" = 0 ]; then
@@ -16,6 +18,10 @@ if [ ! -e "$PGDATA/PG_VERSION" ]; then
     # From version 18 on, the official image does not start next to the data of another version.
     if [ "$PGDATA" = "/var/lib/postgresql/$PG_MAJOR/docker" ] && find /var/lib/postgresql -name PG_VERSION | grep .; then
         echo "The volume has the data of another version." >&2
+        exit 1
+    fi
+    if [ "$PGDATA" = "/var/lib/postgresql/$PG_MAJOR/docker" ] && mountpoint -q /var/lib/postgresql/data; then
+        echo "This version does not use the mount at /var/lib/postgresql/data." >&2
         exit 1
     fi
     user=${POSTGRES_USER:-postgres}
