@@ -161,12 +161,13 @@ describe("a service's variable", () => {
     ['CADDYFILE', 'https://bank.lab {\n  reverse_proxy $CONTAINER:80\n}', 'bank.lab'],
     [
       'HAPROXY',
-      'db: { frontend: { mode: tcp, bind: ["*:5432"] }, backends: [{ ct: $CONTAINER, port: 1 }] }',
+      'db: { frontend: { mode: tcp, bind: ["*:5432"] }, backends: [{ port: 5432, peer_port: 15432 }] }',
       '5432',
     ],
     ['CONSUL_CHECK_URLS', 'https://bank.lab/', 'bank.lab'],
   ])("%s is subject to a tenant's limits, and is reported as unencrypted", async (name, value, rejected) => {
-    await write('compose.yml', 'services: { web: { image: x } }');
+    const networks = 'networks: { cluster_default: { external: true } }';
+    await write('compose.yml', `services: { web: { image: x, networks: [cluster_default] } }\n${networks}`);
     const variables = named({ [`web:${name}`]: value });
     const { model, summary } = await loadLocally({}, { variables, owner: 'anna' });
     const limits = limitsSchema.parse({ domains: ['*.anna.lab'] });
