@@ -5,8 +5,10 @@ import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import type { MountAccess } from '../../../docker/mount-access.ts';
 import { copySeed } from '../../../engine/actions/seed-files.ts';
+import { CATALOG_PREFIX, templateIdOf } from '../../../lib/catalog.ts';
 import { formatDuration } from '../../../lib/durations.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning, readWarnings, warningFields } from '../../../lib/warnings.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { createSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
@@ -65,7 +67,7 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
       release: 'Run the rehearsal again.',
       variables: 'Run the rehearsal again.',
       secret: (name) => `Run \`covey secret set ${app} ${name}\`.`,
-      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network, another app or a host path to start. To let it reach a host outside the cluster, list the host under \`x-covey.rehearsal.allow-hosts\`.`,
+      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network, another app or a host path to start. ${isolationAdvice(next)}`,
     },
     // Scheduled updates often run at the same time, so a deploy must not cancel a rehearsal.
     yieldsTo: ['adopt'],
@@ -107,6 +109,14 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
         message: `The host path ${path} is not replicated, so the rehearsal runs without its contents.`,
       }),
   };
+}
+
+/** Returns the next step for a release that cannot start in isolation. A template has no file to edit. */
+function isolationAdvice({ name: app, record: { settings } }: NamedRecord): string {
+  const template = settings?.source?.kind === 'upload' ? settings.source.template : undefined;
+  if (template === undefined)
+    return 'To let it reach a host outside the cluster, list the host under `x-covey.rehearsal.allow-hosts`.';
+  return `In that case, skip the rehearsal: \`covey up ${CATALOG_PREFIX}${shellQuote(templateIdOf(template))} --name ${app} --no-rehearse\` deploys a changed template, and \`covey app update ${app}\` deploys newer images.`;
 }
 
 function longWaitWarnings(waitMs: number, holdMs: number): Problem[] {
