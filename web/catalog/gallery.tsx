@@ -107,6 +107,7 @@ const TemplateTile = ({ entry, logo }: { entry: CatalogEntry; logo: string | und
       <b class="truncate">{entry.title}</b>
     </span>
     <span class="gallery-description muted">{entry.description}</span>
+    {entry.mainImage && <small class="truncate">{entry.mainImage}</small>}
     <span class="row">
       <small>
         {entry.catalog} · {entry.license}

@@ -37,7 +37,10 @@ export async function loadTemplate(
       return explainOldPeer(thrown);
     const { entries } = await listCatalog(session, false);
     const choices = entries.filter((entry) => entry.name.toLowerCase() === name.toLowerCase());
-    const list = choices.map((entry, index) => `  ${index + 1}  ${templateIdOf(entry)} (${entry.license})`);
+    const list = choices.map((entry, index) => {
+      const details = [entry.mainImage, entry.license].filter(Boolean).join(', ');
+      return `  ${index + 1}  ${templateIdOf(entry)} (${details})`;
+    });
     const request = `Type a number from 1 to ${choices.length}: `;
     let chosen =
       choices[Number(await prompt([`Several catalogs have ${name}:`, ...list, request].join('\n'))) - 1];

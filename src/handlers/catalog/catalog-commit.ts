@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { locateTemplates } from '../../app/catalog/formats/formats.ts';
 import { licenseOf, sanitizeDescription } from '../../app/catalog/listing.ts';
+import { mainImageOf } from '../../app/catalog/main-image.ts';
 import { reviewProject, type TemplateReview } from '../../app/catalog/review/review.ts';
 import {
   MAX_TEMPLATE_BYTES,
@@ -29,6 +30,7 @@ export interface ListedTemplate
   license: string;
   logo: TreeEntry | undefined;
   hasHostAccess: boolean;
+  mainImage: string;
   /** The commit of its project, as an app stores it. */
   upload: string;
   /** Empty unless the template is malformed. */
@@ -132,6 +134,7 @@ export async function openCatalogCommit(
       license,
       ...unknown,
       hasHostAccess: false,
+      mainImage: '',
       tenantNeeds: undefined,
       upload: '',
       error: '',
@@ -142,7 +145,8 @@ export async function openCatalogCommit(
       Object.assign(listed, sanitizeDescription(description), { logo: tree.get(description.logo ?? '') });
       const { files: project, hostAccess, tenantNeeds } = convertFiles(name, files);
       const { commit: upload } = commitOfTemplateFiles(project);
-      return [{ ...listed, upload, hasHostAccess: hostAccess.length > 0, tenantNeeds }];
+      const mainImage = mainImageOf(name, project);
+      return [{ ...listed, upload, mainImage, hasHostAccess: hostAccess.length > 0, tenantNeeds }];
     } catch (thrown) {
       // Whatever one template causes, the others stay available.
       return [{ ...listed, error: asCoveyError(thrown).message }];

@@ -68,7 +68,7 @@ export function findTemplate(
   if (others.length > 0)
     throw new CoveyError('invalid', `Several catalogs have a template ${name}.`, {
       reason: 'template-ambiguous',
-      hint: `Choose one by its full name: ${[found, ...others].map(templateIdOf).join(' or ')}.`,
+      hint: `Choose one by its full name: ${[found, ...others].map(choiceOf).join(' or ')}.`,
     });
   if (found.error !== '')
     throw new CoveyError('invalid', `Cannot use the template ${templateIdOf(found)}. ${found.error}`, {
@@ -76,6 +76,9 @@ export function findTemplate(
     });
   return { catalog: found.source, template: found };
 }
+
+const choiceOf = (template: ListedTemplate & { catalog: string }): string =>
+  template.mainImage === '' ? templateIdOf(template) : `${templateIdOf(template)} (${template.mainImage})`;
 
 function noCatalogError(name: string | undefined): CoveyError {
   const key = `catalog.${name ?? 'NAME'}`;

@@ -21,8 +21,19 @@ const sourceMessageOf = ({ name, url, commit, error }: LoadedCatalog): CatalogSo
 });
 
 function entryMessageOf(catalog: LoadedCatalog, template: ListedTemplate): CatalogEntry {
-  const { name, title, description, tags, website, license, hasHostAccess, error } = template;
-  return { catalog: catalog.name, name, title, description, tags, website, license, hasHostAccess, error };
+  const { name, title, description, tags, website, license, hasHostAccess, error, mainImage } = template;
+  return {
+    catalog: catalog.name,
+    name,
+    title,
+    description,
+    tags,
+    website,
+    license,
+    hasHostAccess,
+    error,
+    mainImage,
+  };
 }
 
 export function catalogHandlers({

@@ -101,7 +101,7 @@ beforeAll(async () => {
     ...dokployTemplate('huge', { compose: PLAIN, toml: '#'.repeat(2_000_000) }),
   });
   await commit('two', {
-    ...coolifyTemplate('album', PLAIN),
+    ...coolifyTemplate('album', 'services: { web: { image: "web:2" } }'),
     ...coolifyTemplate('mailer', 'services: { web: { image: web, environment: ["KEY=$' + '{KEY:?}"] } }'),
   });
 });
@@ -161,7 +161,7 @@ it('exports a project that passes `covey check` with only a domain', async () =>
 });
 
 it.each([
-  ['album', /Several catalogs have a template album.*one\/album or two\/album/s],
+  ['album', /Several catalogs have a template album.*one\/album \(web:latest\) or two\/album \(web:2\)/s],
   ['albu', /No catalog has a template albu.*Similar templates: one\/album/s],
   ['three/album', /no catalog three/],
   ['../album', /not a valid template name/],
@@ -221,7 +221,9 @@ it('asks on a terminal which catalog is meant, and whether to allow access to th
   const exported = await coveyOnTerminal(['catalog', 'export', 'album', join(root, 'chosen'), ...peer], {
     input: '2\n',
   });
-  expect(exported.stdout).toMatch(/1 +one\/album \(MIT\).*template:\s+two\/album/s);
+  expect(exported.stdout).toMatch(
+    /1 +one\/album \(web:latest, MIT\).*2 +two\/album \(web:2, none\).*template:\s+two\/album/s,
+  );
   const declined = await coveyOnTerminal(['up', 'catalog:admin', ...peer], { input: '\n' });
   expect(declined.stdout).toMatch(/ACCESS TO THE NODE.*Allow it\? \[y\/N\].*Nothing was deployed/s);
 });
