@@ -8,6 +8,7 @@ import { type ApiError, callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { DnsBadge } from '../domains/dns.tsx';
 import { describePortReach, portLabelOf } from '../domains/port-text.ts';
+import { ALL_SITES } from '../domains/protection.tsx';
 import { operationLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { appNameError, vacantAppName } from '../new-app/app-name.ts';
@@ -20,7 +21,7 @@ import { Alert, ErrorAlert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';
 import { Command } from '../ui/code.tsx';
 import { Collapsible } from '../ui/collapsible.tsx';
-import { TextField } from '../ui/fields.tsx';
+import { Checkbox, TextField } from '../ui/fields.tsx';
 import { Card, Facts } from '../ui/layout.tsx';
 import { Loaded, Loading } from '../ui/states.tsx';
 import { useBusy } from '../ui/use-busy.ts';
@@ -33,6 +34,8 @@ import {
   useTemplate,
   VariableField,
 } from './template-fields.tsx';
+
+type InstallCall = OperationCall & { command: readonly string[] };
 
 /** Installs the template `CATALOG/NAME`. */
 export function InstallForm({ id }: { id: string }) {
@@ -55,7 +58,7 @@ function Form({ id, template }: { id: string; template: TemplateReply }) {
   const nameError = appNameError(name, cluster.apps);
   const answered = templateCallOf(template, template, draft.answers);
   const hasDomain = draft.domain !== '' || Boolean(base) || !template.needsDomain;
-  const call: OperationCall | undefined =
+  const call: InstallCall | undefined =
     answered && hasDomain && name !== '' && !nameError
       ? {
           method: 'Up',
@@ -140,16 +143,24 @@ const UnstoredFiles = ({ files }: { files: readonly string[] }) =>
     </Alert>
   );
 
-/** Shows the plan of the installation, and starts it. */
-function Review({ app, call }: { app: string; call: OperationCall }) {
+/**
+ * Shows the plan of the installation, and starts it. The plan has no protection, so it also rejects a
+ * proxy label without which the app must not be opened later.
+ */
+function Review({ app, call }: { app: string; call: InstallCall }) {
   const { plan: reply, error: planError, requestPlan } = usePlan(call);
   const [error, setError] = useState<ApiError>();
   const { isBusy, runExclusive } = useBusy();
   const summary = reply?.plan?.summary;
+  const [isProtectionChosen, setProtectionChosen] = useState(true);
+  // Only `dns` has the hosts of a CADDYFILE.
+  const hasSites = Boolean(summary?.sites.length || summary?.dns.length);
+  const protect = hasSites && isProtectionChosen ? [ALL_SITES] : [];
   const install = async () => {
     // The peer chooses the nodes for each request, but the user has seen these.
     const id = await startOperation('Up', {
       ...call.request,
+      protect,
       master: summary?.master,
       slave: summary?.slave,
     });
@@ -159,9 +170,24 @@ function Review({ app, call }: { app: string; call: OperationCall }) {
     <Card title={t('Detected by covey')}>
       {summary ? <SummaryFacts summary={summary} /> : !planError && <Loading />}
       <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply?.plan)]} />
+      {hasSites && (
+        <div class="stack tight">
+          <Checkbox
+            label={t('Keep the app private until I have set it up')}
+            value={isProtectionChosen}
+            onChange={setProtectionChosen}
+          />
+          <small>
+            {t('Many apps make their first visitor the administrator.')}{' '}
+            {t(
+              'Published ports stay open. An app that calls its own domain may not start while it is private.',
+            )}
+          </small>
+        </div>
+      )}
       <ErrorAlert error={planError ?? error} />
       <div class="row new-app-buttons">
-        <Command command={call.command} />
+        <Command command={[...call.command, ...protect.flatMap((site) => ['--protect', site])]} />
         {planError && <Button onClick={requestPlan}>{t('Analyze again')}</Button>}
         <Button
           variant="primary"

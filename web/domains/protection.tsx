@@ -15,25 +15,13 @@ import { Card } from '../ui/layout.tsx';
 import { randomSecret } from '../variables/values.ts';
 
 const LOGIN_NAME: typeof SITE_LOGIN_NAME = 'covey-login';
-const ALL_SITES = '*';
+export const ALL_SITES = '*';
 
 const siteTitleOf = (site: string) => (site === ALL_SITES ? t('All sites') : site);
 
 export function ProtectionCard({ app }: { app: App }) {
   const { canAct } = useUi();
   const [dialog, open] = useDialogSlot();
-  const unprotect = (site: string) =>
-    open(OperationDialog, {
-      title: t('Remove the protection'),
-      subject: siteTitleOf(site),
-      isDanger: true,
-      description: t('Anyone can then open the site, unless another rule covers it.'),
-      call: {
-        method: 'Protect',
-        request: { app: app.name, site, access: 'public' },
-        command: ['domain', 'unprotect', app.name, site],
-      },
-    });
   return (
     <Card
       title={t('Site protection')}
@@ -57,7 +45,7 @@ export function ProtectionCard({ app }: { app: App }) {
                 variant="quiet"
                 icon={Trash2}
                 label={t('Remove the protection of {}', siteTitleOf(site))}
-                onClick={() => unprotect(site)}
+                onClick={() => open(UnprotectDialog, { app, site })}
               />
             )}
           </div>
@@ -68,6 +56,21 @@ export function ProtectionCard({ app }: { app: App }) {
   );
 }
 
+export const UnprotectDialog = ({ app, site, onClose }: AppDialogProps & { site: string }) => (
+  <OperationDialog
+    title={t('Remove the protection')}
+    subject={siteTitleOf(site)}
+    isDanger
+    description={t('Anyone can then open the site, unless another rule covers it.')}
+    call={{
+      method: 'Protect',
+      request: { app: app.name, site, access: 'public' },
+      command: ['domain', 'unprotect', app.name, site],
+    }}
+    onClose={onClose}
+  />
+);
+
 /** The methods, by their flags in the CLI. */
 const METHODS = [
   ['--sign-in', t('A covey sign-in, as a user who may read the app')],
@@ -75,9 +78,16 @@ const METHODS = [
   ['--ask-password', t('A password that you choose')],
 ] as const;
 
-export function ProtectDialog({ app, site: initialSite, onClose }: AppDialogProps & { site: string }) {
+type Method = (typeof METHODS)[number][0];
+
+export function ProtectDialog({
+  app,
+  site: initialSite,
+  method: initialMethod = '--sign-in',
+  onClose,
+}: AppDialogProps & { site: string; method?: Method }) {
   const [site, setSite] = useState(initialSite);
-  const [method, setMethod] = useState<(typeof METHODS)[number][0]>('--sign-in');
+  const [method, setMethod] = useState(initialMethod);
   const [generated] = useState(randomSecret);
   const [typed, setTyped] = useState('');
   const password = { '--sign-in': '', '--password': generated, '--ask-password': typed }[method];

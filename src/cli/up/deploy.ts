@@ -34,6 +34,8 @@ export interface UpDeployOptions extends UpOperationFlags {
   stored?: SettingsReply | undefined;
   /** A plan that the caller has already requested for exactly this request. */
   planned?: PlannedUp | undefined;
+  /** The protected sites whose sign-in is printed. Default: all that the request protects. */
+  reportedSites?: readonly string[];
 }
 
 export interface PlannedUp {
@@ -101,7 +103,7 @@ async function reviewAndDeploy(
   ).catch((thrown: unknown) => {
     throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
   });
-  if (outcome) await reportProtectedSites(session, outcome.app, request.protect);
+  if (outcome) await reportProtectedSites(session, outcome.app, options.reportedSites ?? request.protect);
   if (outcome && !session.json)
     for (const line of imageVolumeLines(plan, stored ? undefined : planned?.plan, stored)) print(line);
   return true;
@@ -298,5 +300,8 @@ function assertPlanStartsNothing(plan: Plan): void {
 function withSetupHint(thrown: unknown, app: string): unknown {
   if (!(thrown instanceof FailedStartError)) return thrown;
   const advice = `If ${app} needs a setup step before its first start, add \`--no-start\` to this command. Then run \`covey run ${shellQuote(app)} SERVICE -- COMMAND\` for the setup, and \`covey start ${shellQuote(app)}\`.`;
-  return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: `${thrown.hint} ${advice}` });
+  return new FailedStartError(thrown.code, thrown.message, {
+    cause: thrown,
+    hint: `${thrown.hint} ${advice}`,
+  });
 }

@@ -10,6 +10,7 @@ import { isHiddenInputName } from '../../lib/input-rules.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { EVERY_SITE } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { uploadObjects } from '../../rpc/push-call.ts';
 import { packMissingObjects } from '../../workflows/git-objects.ts';
@@ -28,6 +29,12 @@ import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
 import { routeAndPathChangesOf } from './request.ts';
+import {
+  askForSetupProtection,
+  deployPrivately,
+  openingLines,
+  publicInstallNote,
+} from './setup-protection.ts';
 import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
 import type { UpFlags } from './up-flags.ts';
 
@@ -69,10 +76,26 @@ export async function upFromCatalog(command: Command, templateName: string, flag
     await uploadObjects(session, upload, (known) => packMissingObjects(upload, known));
     const isUpgrade = template.change?.isChanged && !flags.plan && !skippingFlag;
     const rehearse = flags.rehearse ?? Boolean(isUpgrade);
-    const isDeployed = await deployWithSettings(session, request, { ...flags, rehearse, stored });
-    if (isDeployed || (flags.plan && stored))
-      for (const line of loginLines(template, target.name)) printNote(session, line);
+    const isPrivate = !flags.plan && (await protectsSetup(session, request, { template, target, prompt }));
+    const deploy = isPrivate ? deployPrivately : deployWithSettings;
+    const isDeployed = await deploy(session, request, { ...flags, rehearse, stored });
+    if (!isDeployed && !(flags.plan && stored)) return;
+    const lines = [...loginLines(template, target.name), ...(isPrivate ? openingLines(target.name) : [])];
+    for (const line of lines) printNote(session, line);
   });
+}
+
+/** Returns whether the user wants a new app to be private until it is set up. A script only gets a note. */
+async function protectsSetup(
+  session: CliSession,
+  request: UpRequest,
+  { template, target, prompt }: QuestionContext,
+): Promise<boolean> {
+  if (target.existing || request.protect?.includes(EVERY_SITE)) return false;
+  if (prompt) return await askForSetupProtection(session, request, prompt);
+  if (!session.json && (template.needsDomain || request.addDomains?.length) && !request.protect?.length)
+    printWrapped(publicInstallNote(target.name));
+  return false;
 }
 
 /** Returns the flag whose effect a rehearsal cannot test, if there is one. */

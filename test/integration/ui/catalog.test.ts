@@ -1,15 +1,17 @@
 import { expect, test } from 'vitest';
 import { convertTemplate, readerTemplate } from '../../support/templates.ts';
 import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { openPage } from './configuration-pages.ts';
 
 useBrowser();
 
+const template = {
+  ...convertTemplate(readerTemplate()),
+  entry: { catalog: 'lab', name: 'reader', title: 'Reader', description: '', license: 'MIT', website: '' },
+  source: { name: 'lab', url: 'https://git.lab/catalog.git', commit: 'a'.repeat(40), error: '' },
+};
+
 test('the install form warns that edits to a mounted file with a password are lost', async () => {
-  const template = {
-    ...convertTemplate(readerTemplate()),
-    entry: { catalog: 'lab', name: 'reader', title: 'Reader', description: '', license: 'MIT', website: '' },
-    source: { name: 'lab', url: 'https://git.lab/catalog.git', commit: 'a'.repeat(40), error: '' },
-  };
   const { page, navigate, waitForText, errors } = await openUi({
     prepare: ({ responses }) => {
       responses.Template = () => template;
@@ -23,4 +25,25 @@ test('the install form warns that edits to a mounted file with a password are lo
   ).toContainEqual(expect.stringMatching(/the edits are lost.*web:\/etc\/login\.txt/));
   expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
+});
+
+test.each([
+  ['private by default', [], ['*']],
+  ['public on request', ['Keep the app private until I have set it up'], []],
+])('an app from the gallery is %s', async (_, unchecked, protect) => {
+  const { page, byRole, fill, click, shows, sent } = await openPage(
+    '#/new/catalog/lab/reader',
+    undefined,
+    ({ responses }) => {
+      responses.Template = () => template;
+    },
+  );
+  await fill('Domain', 'feeds.example.com');
+  await click('Review');
+  await shows("--domain feeds.example.com --protect '*'");
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  for (const label of unchecked) await byRole('checkbox', label).click();
+  await click('Install');
+  await shows('Address and login');
+  expect(sent.Up).toMatchObject({ app: 'reader', protect });
 });
