@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { publishCatalog, useOnlyCatalog } from '../e2e/catalogs.ts';
 import { covey as coveyOn, eventually, record, requestVia, rootCertificate } from '../e2e/support.ts';
-import { createLaptop, fetchPage, type Laptop, removeApp } from '../e2e/up/laptop.ts';
+import { createLaptop, fetchPage, findLeaks, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
 import { findAccessibilityViolations } from '../integration/ui/browser.ts';
 import { GATEWAY } from '../real-apps/client.ts';
@@ -13,7 +13,11 @@ import { dokployTemplate, readerTemplate, SOCKET_COMPOSE } from '../support/temp
 
 const APP = 'reader';
 const HOST = 'feeds.catalog.lab';
-const OTHERS = dokployTemplate('admin', { compose: SOCKET_COMPOSE });
+const SERVER =
+  '$$s = IO::Socket::INET->new(LocalPort => 8080, Listen => 50, ReuseAddr => 1); $$SIG{PIPE} = "IGNORE"; while ($$c = $$s->accept) { while (<$$c>) { last if /^\\r$$/ } print $$c "HTTP/1.0 200 OK\\r\\n\\r\\nok"; close $$c }';
+const OTHERS = { ...dokployTemplate('admin', { compose: SOCKET_COMPOSE }), ...pagesTemplate('api') };
+/** Compose, a shell and an env file would each change a part of this value. */
+const AWKWARD = `hush $HOME $\{X} $$ "a" 'b' # \\n\nsecond line`;
 const cleanup = new AsyncDisposableStack();
 let laptop: Laptop;
 let ui: WebUi;
@@ -21,6 +25,37 @@ let password = '';
 
 const covey = (...args: string[]) => laptop.covey('', ...args);
 const variable = (name: string) => covey('exec', APP, 'web', '--', 'printenv', name);
+
+/** Two web servers with a domain each. The second one has the given service name. */
+function pagesTemplate(second: string) {
+  const service = `{ image: "debian:trixie-slim", init: true, command: [perl, -MIO::Socket, -e, '${SERVER}'] }`;
+  const domain = (name: string, host: string) =>
+    `[[config.domains]]\nserviceName = "${name}"\nport = 8080\nhost = "${host}"\n`;
+  return dokployTemplate('pages', {
+    compose: `services:\n  web: ${service}\n  ${second}: ${service}\n`,
+    toml: `[variables]\nmain = "$\{domain}"\n${domain('web', '$' + '{main}')}${domain(second, 'api.$' + '{main}')}`,
+  });
+}
+
+/** Runs an installation, and returns each status with which a host responded until it was private. */
+async function statusesDuring(hosts: readonly string[], install: () => Promise<void>): Promise<number[]> {
+  const ca = await rootCertificate(GATEWAY);
+  const statuses = new Set<number>();
+  const poll = (host: string) =>
+    eventually(
+      async () => {
+        // A host without a site or a certificate has no response.
+        const { status } = await requestVia(GATEWAY, { host, ca }).catch(() => ({ status: 0 }));
+        statuses.add(status);
+        return status;
+      },
+      (status) => status === 401,
+      180_000,
+      50,
+    );
+  await Promise.all([install(), ...hosts.map(poll)]);
+  return [...statuses].filter((status) => status !== 0 && status < 500);
+}
 
 /** Expects the first password to work, which needs the database of the installation. */
 async function expectLogin(host = HOST): Promise<void> {
@@ -36,7 +71,7 @@ async function expectLogin(host = HOST): Promise<void> {
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, 'admin']) await removeApp(app);
+  for (const app of [APP, 'admin', 'pages']) await removeApp(app);
   await coveyOn('node1', 'user', 'remove', 'gallery-admin');
 }
 
@@ -62,23 +97,72 @@ afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await ui.page.evaluate('document.body.innerText'));
 });
 
-it('installs a template from the gallery with only a domain, and shows its URL and login', async () => {
+it('installs a template from the gallery with only a domain, which is private until it is opened', async () => {
   await ui.open('new');
   await ui.page.waitForSelector('.gallery img');
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
   await ui.click('feeds');
   expect(await ui.textsOf('.gallery-description')).toEqual(['Reads <b>feeds</b>.']);
+  await ui.waitForText('miniflux:covey-lab');
   await ui.page.locator('.gallery a').click();
   await ui.fill('Domain', HOST);
   await ui.click('Review');
   await ui.waitForText('db:/var/lib/postgresql/data');
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
-  await ui.click('Install');
+  expect(await statusesDuring([HOST], () => ui.click('Install'))).toEqual([401]);
   await ui.waitForText(`covey exec ${APP} web -- printenv ADMIN_PASSWORD`);
   await ui.waitForText(`https://${HOST}`);
   password = await variable('ADMIN_PASSWORD');
+  await ui.waitForText(`covey domain unprotect ${APP}`);
+  expect(await findAccessibilityViolations(ui.page)).toEqual([]);
+  await ui.click('Create a password');
+  await ui.waitForText('Password (shown only now)');
+  const sitePassword = (await ui.textsOf('dialog .command code')).find((text) => /^\w{32}$/.test(text));
+  await ui.submit('Protect');
+  // The app reads the Authorization header too, so the session has to be in the cookie.
+  const ca = await rootCertificate(GATEWAY);
+  const me = (headers: Record<string, string>) =>
+    requestVia(GATEWAY, { host: HOST, path: '/v1/me', ca, headers });
+  const signedIn = await eventually(
+    () => me({ authorization: `Basic ${btoa(`covey-login:${sitePassword}`)}` }),
+    ({ headers }) => headers['set-cookie'] !== undefined,
+  );
+  const cookie = String(signedIn.headers['set-cookie']).replace(/;.*/, '');
+  const authorization = `Basic ${btoa(`operator:${password}`)}`;
+  expect([(await me({ authorization })).status, (await me({ authorization, cookie })).status]).toEqual([
+    401, 200,
+  ]);
+  await ui.click('Open to everyone');
+  await ui.submit('Remove the protection');
   await expectLogin();
   expect(await covey('exec', APP, 'web', '--', 'cat', '/etc/login.txt')).toBe(`operator:${password}`);
+  expect(ui.errors).toEqual([]);
+});
+
+it('gives a service variables that its template does not have, in the CLI and in the web UI', async () => {
+  const output = await covey('env', 'set', APP, 'TZ=Europe/Paris');
+  expect(output).toContain(`covey env set ${APP} SERVICE:TZ`);
+  const mistyped = await laptop.attempt('', ['env', 'set', APP, 'wbe:TZ=Europe/Paris']);
+  expect(mistyped.all).toMatch(/has no service wbe.*db, web/s);
+  const database = () => covey('exec', APP, 'db', '--', 'hostname');
+  const before = await database();
+  await covey('env', 'set', APP, `web:NOTE=${AWKWARD}`);
+  expect([await variable('NOTE'), await database()]).toEqual([AWKWARD, before]);
+  expect(await findLeaks('hush $')).toEqual([]);
+
+  await ui.open(`app/${APP}/variables`);
+  await ui.waitForText('web:NOTE');
+  await ui.click('Add a variable');
+  await ui.fill('Name', 'BATCH_SIZE');
+  await ui.page.select('dialog select', 'web');
+  await ui.fill('Value', '7');
+  await ui.submit('Add to the changes');
+  await ui.click('Apply the changes');
+  await ui.submit('Apply and deploy');
+  await ui.page.waitForSelector('main .alert', { hidden: true });
+  await covey('env', 'remove', APP, 'TZ', '--wait');
+  expect(await variable('BATCH_SIZE')).toBe('7');
+  expect(await covey('env', 'list', APP)).toMatch(/^web:BATCH_SIZE +set by name$/m);
   expect(ui.errors).toEqual([]);
 });
 
@@ -91,6 +175,7 @@ it('reports a changed template, and upgrades it through a rehearsal with the sam
     /^ {7}ADMIN_PASSWORD.*\+ +POLLING_FREQUENCY.*The release works on.*https:\/\/feeds.*printenv ADMIN_PASSWORD/ms,
   );
   expect([await variable('POLLING_FREQUENCY'), await variable('ADMIN_PASSWORD')]).toEqual(['30', password]);
+  expect([await variable('NOTE'), await variable('BATCH_SIZE')]).toEqual([AWKWARD, '7']);
   await expectLogin();
 });
 
@@ -119,6 +204,33 @@ it('passes a new domain to the template', async () => {
   await covey('domain', 'remove', APP, HOST, '--yes');
   expect(await variable('BASE_URL')).toBe(`https://${host}`);
   await expectLogin(host);
+});
+
+it('protects all sites of an installation on a terminal, and prints the command that opens them', async () => {
+  const hosts = ['pages.catalog.lab', 'api.pages.catalog.lab'];
+  const args = ['up', 'catalog:pages', '--domain', 'pages.catalog.lab', '--env', 'api:MODE=own'];
+  let screen = '';
+  const install = async () => {
+    screen = await laptop.answer('', args, '\n');
+  };
+  expect(await statusesDuring(hosts, install)).toEqual([401]);
+  const headers = { authorization: `Basic ${btoa(`covey-login:${/Password: +(\w+)/.exec(screen)?.[1]}`)}` };
+  const ca = await rootCertificate(GATEWAY);
+  for (const host of hosts) expect((await requestVia(GATEWAY, { host, ca, headers })).body).toBe('ok');
+  await laptop.paste(screen.trim().split('\n').at(-1) ?? '');
+  for (const host of hosts) expect(await fetchPage(GATEWAY, host, '/')).toBe('ok');
+});
+
+it('retains the variable of a service that an upgrade removes, so that a rollback has it', async () => {
+  await publishCatalog({ ...readerTemplate(15), ...OTHERS, ...pagesTemplate('backend') });
+  expect(await covey('up', 'catalog:pages', '--yes')).toMatch(
+    /no service api.*covey env remove pages api:MODE/s,
+  );
+  await covey('env', 'remove', 'pages', 'api:MODE');
+  expect(await covey('env', 'list', 'pages')).toContain('pages has no variables.');
+  const [first] = JSON.parse(await covey('app', 'releases', 'pages', '--json')).releases;
+  await covey('rollback', 'pages', '--to', first.deployId, '--code-only', '--yes');
+  expect(await covey('exec', 'pages', 'api', '--', 'printenv', 'MODE')).toBe('own');
 });
 
 it('installs a template with access to the node only with explicit consent', async () => {

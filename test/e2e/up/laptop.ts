@@ -50,7 +50,7 @@ export async function createLaptop(node = 'node3') {
       if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} exited with status ${exitCode}:\n${all}`);
       return all;
     },
-    /** Runs the CLI on a terminal, types `input` at its prompt, and returns the screen's text. */
+    /** Runs the CLI on a terminal, types `input` at each question, and returns the screen's text. */
     async answer(project: string, args: readonly string[], input: string): Promise<string> {
       const command = [process.execPath, CLI, ...args].map(shellQuote).join(' ');
       const options = {
@@ -60,7 +60,10 @@ export async function createLaptop(node = 'node3') {
         reject: false,
       };
       const terminal = execa('script', ['-qec', command, '/dev/null'], options);
-      terminal.stdout.on('data', (chunk: Buffer) => chunk.includes('[y/N]') && terminal.stdin.write(input));
+      terminal.stdout.on(
+        'data',
+        (chunk: Buffer) => /\[y\/n\]/i.test(String(chunk)) && terminal.stdin.write(input),
+      );
       return (await terminal).stdout;
     },
     /** Runs a command line in a shell, as a user who pastes it. Returns its output, or throws if it fails. */
