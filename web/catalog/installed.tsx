@@ -36,30 +36,32 @@ function SetupProtection({ app }: { app: App }) {
     <>
       {rule && (
         <Alert tone="neutral" title={t('The app is private. Finish its setup, then open it to everyone.')}>
-          <p>
-            {rule.method === 'password'
-              ? t('At each site, your browser first asks for the user name covey-login and the password.')
-              : t(
-                  'At each site, your browser first asks for a login. Create a password, or use the user name covey-login with your covey token.',
-                )}
-          </p>
-          <p>
-            {t(
-              'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains.',
-            )}
-          </p>
-          <div class="row">
-            <Button
-              icon={KeyRound}
-              onClick={() => open(ProtectDialog, { app, site: '', method: '--password' })}
-            >
-              {t('Create a password')}
-            </Button>
-            <Button icon={LockOpen} onClick={() => open(UnprotectDialog, { app, site: ALL_SITES })}>
-              {t('Open to everyone')}
-            </Button>
+          <div class="stack tight">
+            <p>
+              {rule.method === 'password'
+                ? t('At each site, your browser first asks for the user name covey-login and the password.')
+                : t(
+                    'At each site, your browser first asks for a login. Create a password, or use the user name covey-login with your covey token.',
+                  )}
+            </p>
+            <p>
+              {t(
+                'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains.',
+              )}
+            </p>
+            <div class="row">
+              <Button
+                icon={KeyRound}
+                onClick={() => open(ProtectDialog, { app, site: '', method: '--password' })}
+              >
+                {t('Create a password')}
+              </Button>
+              <Button icon={LockOpen} onClick={() => open(UnprotectDialog, { app, site: ALL_SITES })}>
+                {t('Open to everyone')}
+              </Button>
+            </div>
+            <Command command={['domain', 'unprotect', app.name]} />
           </div>
-          <Command command={['domain', 'unprotect', app.name]} />
         </Alert>
       )}
       {dialog}
