@@ -2,6 +2,10 @@
 import type { JsonObject } from '../../lib/json.ts';
 import { labelsOf } from './compose-document.ts';
 import { MAIN_HOST } from './expressions.ts';
+import { templateError } from './template.ts';
+
+/** An app cannot have more domains. */
+const MAX_SITES = 100;
 
 /** A site of a template. `host` is an expression, and `path` is empty for the whole host. */
 export interface TemplateSite {
@@ -18,6 +22,7 @@ export interface TemplateSite {
  * host also gets the whole host, unless other sites have them. Some templates name only a dashboard's path.
  */
 export function distinctSites(sites: readonly TemplateSite[]): TemplateSite[] {
+  if (sites.length > MAX_SITES) throw templateError(`The template has more than ${MAX_SITES} sites.`);
   const [first] = sites;
   const hasMain = first === undefined || sites.some(({ host }) => host === MAIN_HOST);
   const byHost = Map.groupBy(hasMain ? sites : [{ ...first, host: MAIN_HOST }, ...sites], ({ host }) => host);

@@ -2,6 +2,7 @@
 import { type Reference, referencedNames, splitReferences } from '../../definition/interpolation.ts';
 import { type ComposeDocument, environmentOf } from '../compose-document.ts';
 import { isPresetVariable, referenceTo } from '../expressions.ts';
+import { oversizedTemplateError } from '../template.ts';
 
 export interface CoolifyVariables {
   /** The variables that Coolify stores, as expressions. One that has no value is null. */
@@ -9,6 +10,9 @@ export interface CoolifyVariables {
   /** Returns the expression that a reference stands for unless the user sets the variable, if there is one. */
   valueFor(reference: Reference): string | undefined;
 }
+
+/** No compose file within the size limit can have more variables in all of its services. */
+const MAX_PASSED_VARIABLES = 20_000;
 
 const isSpecial = (name: string): boolean => name.startsWith('SERVICE_');
 const isReference = (part: string | Reference | undefined): part is Reference => typeof part === 'object';
@@ -58,11 +62,12 @@ function ownDefaultOf({ operator, argument }: Reference): string | undefined {
     : argument;
 }
 
-/** Adds the variables to each service that does not set them. Returns the added names by service. */
+/** Adds the variables to each service that does not set them. Returns the added names by service. Errors: `invalid`. */
 export function passToAllServices(
   { services }: ComposeDocument,
   stored: CoolifyVariables['stored'],
 ): Map<string, string[]> {
+  if (stored.size * Object.keys(services).length > MAX_PASSED_VARIABLES) throw oversizedTemplateError();
   const inherited = new Map<string, string[]>();
   for (const [name, service] of Object.entries(services)) {
     const own = environmentOf(service);

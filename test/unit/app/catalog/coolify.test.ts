@@ -190,3 +190,11 @@ it('resolves the names of services and the home directory, and connects all serv
     'my-db': { networks: ['back', 'default'] },
   });
 });
+
+it('rejects a template whose variables would be too many for all of its services', () => {
+  const services = Array.from({ length: 99 }, (_, index) => `  s${index}: { image: album }\n`).join('');
+  const variables = Array.from({ length: 201 }, (_, index) => `A${index}=$B${index}`);
+  expect(() => convert(`${services}  album: { image: album, environment: [${variables}] }`)).toThrow(
+    /exceeds the limit/,
+  );
+});

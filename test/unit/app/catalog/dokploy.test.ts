@@ -123,6 +123,7 @@ it('stores a writable host directory in a volume', () => {
 const BOMB = Array.from({ length: 10 }, (_, at) => `v${at} = "${`\${v${at + 1}}`.repeat(20)}"`).join('\n');
 
 it.each([
+  [site('${domain}').repeat(101), '', /more than 100 sites/],
   ['[variables', '', /template\.toml is not valid TOML in line 1/],
   ['[config.env]\nA = "${bcrypt:12}"', '', /unknown generator "bcrypt:12"/],
   ['[config.env]\nA = "${rsa}"', '', /unknown generator "rsa"/],
