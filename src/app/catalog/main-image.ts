@@ -1,9 +1,8 @@
 // Finds the image that shows which version of its software a template installs.
-import { COMPOSE_FILES } from '../../lib/input-rules.ts';
 import { asObject } from '../../lib/json.ts';
 import { interpolateText } from '../definition/interpolation.ts';
 import { parseComposeDocument } from './compose-document.ts';
-import { requiredText, type TemplateFile, textOfFile } from './template.ts';
+import { composeFileNameOf, requiredText, type TemplateFile, textOfFile } from './template.ts';
 
 const IMAGE = /^(?:[\w.:-]+\/)*([\w.-]{1,100})(:[\w.-]{1,128})?(?:(@sha256:[\da-f]{12})[\da-f]*)?$/;
 
@@ -18,7 +17,7 @@ const lettersOf = (text: string): string => text.toLowerCase().replace(/[^a-z\d]
  * Errors: `invalid`.
  */
 export function mainImageOf(template: string, files: readonly TemplateFile[]): string {
-  const file = COMPOSE_FILES.find((name) => files.some(({ path }) => path === name)) ?? 'compose.yaml';
+  const file = composeFileNameOf(files);
   const document = parseComposeDocument(file, requiredText(files, file));
   const assignments = (textOfFile(files, '.env') ?? '').matchAll(/^(\w+)=["']?([\w./:@-]+)["']?(?=\s|$)/gm);
   const values = new Map([...assignments].map(([, name = '', value = '']) => [name, value]));

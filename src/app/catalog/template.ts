@@ -1,6 +1,7 @@
 // The types and limits that all catalog formats share.
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { COMPOSE_FILES } from '../../lib/input-rules.ts';
 
 /** A regular file. Its path is relative to the directory of its template or project. */
 export interface TemplateFile {
@@ -105,6 +106,10 @@ export const textOfFile = (files: readonly TemplateFile[], path: string): string
     .find((file) => file.path === path)
     ?.content.toString()
     .replace(/^\uFEFF/, '');
+
+/** Returns the name of the file that compose would read. */
+export const composeFileNameOf = (files: readonly TemplateFile[]): string =>
+  COMPOSE_FILES.find((name) => files.some(({ path }) => path === name)) ?? 'compose.yaml';
 
 /** @throws CoveyError `invalid` if the file is missing */
 export function requiredText(files: readonly TemplateFile[], path: string): string {

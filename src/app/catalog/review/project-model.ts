@@ -1,8 +1,7 @@
-import { COMPOSE_FILES } from '../../../lib/input-rules.ts';
 import { mapModelStrings } from '../../definition/model-text.ts';
 import { type ComposeDocument, parseComposeDocument } from '../compose-document.ts';
 import { withDefaults } from '../expressions.ts';
-import { requiredText, type TemplateProject, textOfFile } from '../template.ts';
+import { composeFileNameOf, requiredText, type TemplateProject, textOfFile } from '../template.ts';
 import { type RequiredVariable, requiredVariablesOf } from './inputs.ts';
 
 /** A template's project as covey reviews it, without running compose. */
@@ -20,7 +19,7 @@ export interface ReviewedModel extends TemplateProject {
 /** Errors: `invalid`. */
 export function openProjectModel(project: TemplateProject): ReviewedModel {
   const { files, generated } = project;
-  const file = COMPOSE_FILES.find((name) => files.some(({ path }) => path === name)) ?? 'compose.yaml';
+  const file = composeFileNameOf(files);
   const written = parseComposeDocument(file, requiredText(files, file));
   const dotEnv = (textOfFile(files, '.env') ?? '').replace(/^[ \t]*#.*/gm, '');
   const required = requiredVariablesOf({ written, dotEnv, generated });

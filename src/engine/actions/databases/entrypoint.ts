@@ -88,8 +88,9 @@ export async function runEntrypoint(run: EntrypointRun): Promise<ServerLaunch> {
   await runAsRoot(['sh', '-c', INSTALL_SCRIPT], { input: RECORDER });
   const exited = attempt(argv, { user, environment, workdir, tailBytes: OUTPUT_BYTES });
   const finished = new AbortController();
-  // A rejection is thrown below, where `exited` is awaited.
-  exited.finally(() => finished.abort()).catch(() => undefined);
+  // A failure also stops the polling. `await exited` then throws it, after the real program is restored.
+  const stopPolling = () => finished.abort();
+  exited.then(stopPolling, stopPolling);
   const readRecord = async () => (await attempt(['cat', RECORD_PATH])).stdout || undefined;
   const until = AbortSignal.any([signal, finished.signal, timeoutSignal(ENTRYPOINT_TIMEOUT_MS)]);
   const record = (await pollFor(readRecord, { intervalMs: POLL_INTERVAL_MS }, until)) ?? (await readRecord());
