@@ -4,6 +4,7 @@ import { appNameFrom } from '../../src/app/settings/name.ts';
 import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Summary.ts';
 import type { TemplateReply__Output as TemplateReply } from '../../src/generated/covey/v1/TemplateReply.ts';
 import { unlessInvalid } from '../../src/lib/errors.ts';
+import { hasSeveralHosts } from '../../src/lib/site-hosts.ts';
 import { type ApiError, callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { DnsBadge } from '../domains/dns.tsx';
@@ -154,7 +155,10 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
   const summary = reply?.plan?.summary;
   const [isProtectionChosen, setProtectionChosen] = useState(true);
   // Only `dns` has the hosts of a CADDYFILE.
-  const hasSites = Boolean(summary?.sites.length || summary?.dns.length);
+  const addresses = summary
+    ? [...summary.sites.map(({ url }) => url), ...summary.dns.map(({ host }) => host)]
+    : [];
+  const hasSites = addresses.length > 0;
   const protect = hasSites && isProtectionChosen ? [ALL_SITES] : [];
   const install = async () => {
     // The peer chooses the nodes for each request, but the user has seen these.
@@ -180,9 +184,16 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
           <small>
             {t('Many apps make their first visitor the administrator.')}{' '}
             {t(
-              'Published ports stay open. An app that calls its own domain may not start while it is private.',
+              'Published ports stay open. An app may not start if it calls its own domain via another node, a proxy or a NAT.',
             )}
           </small>
+          {hasSeveralHosts(addresses) && (
+            <small>
+              {t(
+                'While the app is private, a page on one of its hosts usually cannot call another one (CORS).',
+              )}
+            </small>
+          )}
         </div>
       )}
       <ErrorAlert error={planError ?? error} />

@@ -1,5 +1,6 @@
 import { KeyRound, LockOpen } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import { hasSeveralHosts } from '../../src/lib/site-hosts.ts';
 import { useDialogSlot } from '../app-settings/dialog-slot.tsx';
 import { useUi } from '../context.ts';
 import { ALL_SITES, ProtectDialog, UnprotectDialog } from '../domains/protection.tsx';
@@ -30,6 +31,7 @@ export function InstalledTemplate({ app }: { app: string }) {
 
 /** Shows how to enter an app that is private until its setup is finished, and how to open it. */
 function SetupProtection({ app }: { app: App }) {
+  const { canAct } = useUi();
   const [dialog, open] = useDialogSlot();
   const rule = app.protections.find(({ site }) => site === ALL_SITES);
   return (
@@ -46,21 +48,32 @@ function SetupProtection({ app }: { app: App }) {
             </p>
             <p>
               {t(
-                'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains.',
+                'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains via another node, a proxy or a NAT.',
               )}
             </p>
-            <div class="row">
-              <Button
-                icon={KeyRound}
-                onClick={() => open(ProtectDialog, { app, site: '', method: '--password' })}
-              >
-                {t('Create a password')}
-              </Button>
-              <Button icon={LockOpen} onClick={() => open(UnprotectDialog, { app, site: ALL_SITES })}>
-                {t('Open to everyone')}
-              </Button>
-            </div>
-            <Command command={['domain', 'unprotect', app.name]} />
+            {hasSeveralHosts(app.urls) && (
+              <p>
+                {t(
+                  'While the app is private, a page on one of its hosts usually cannot call another one (CORS).',
+                )}
+              </p>
+            )}
+            {canAct && (
+              <div class="row">
+                <Button
+                  icon={KeyRound}
+                  onClick={() => open(ProtectDialog, { app, site: '', method: '--password' })}
+                >
+                  {t('Create a password')}
+                </Button>
+                <Button icon={LockOpen} onClick={() => open(UnprotectDialog, { app, site: ALL_SITES })}>
+                  {t('Open to everyone')}
+                </Button>
+              </div>
+            )}
+            <Command
+              command={['domain', 'unprotect', app.name, ...(app.protections.length > 1 ? [ALL_SITES] : [])]}
+            />
           </div>
         </Alert>
       )}

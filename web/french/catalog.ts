@@ -32,16 +32,18 @@ export const FRENCH_CATALOG: Readonly<Record<string, string>> = {
     'Garder l’application privée jusqu’à la fin de sa configuration',
   'Many apps make their first visitor the administrator.':
     'Beaucoup d’applications font de leur premier visiteur l’administrateur.',
-  'Published ports stay open. An app that calls its own domain may not start while it is private.':
-    'Les ports publiés restent ouverts. Une application qui appelle son propre domaine peut ne pas démarrer tant qu’elle est privée.',
+  'Published ports stay open. An app may not start if it calls its own domain via another node, a proxy or a NAT.':
+    'Les ports publiés restent ouverts. Une application peut ne pas démarrer si elle appelle son propre domaine via un autre nœud, un proxy ou un NAT.',
   'The app is private. Finish its setup, then open it to everyone.':
     'L’application est privée. Terminez sa configuration, puis ouvrez-la à tous.',
   'At each site, your browser first asks for the user name covey-login and the password.':
     'Sur chaque site, votre navigateur demande d’abord le nom d’utilisateur covey-login et le mot de passe.',
   'At each site, your browser first asks for a login. Create a password, or use the user name covey-login with your covey token.':
     'Sur chaque site, votre navigateur demande d’abord des identifiants. Créez un mot de passe, ou utilisez le nom d’utilisateur covey-login avec votre jeton covey.',
-  'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains.':
-    'La protection bloque aussi les applications mobiles, les webhooks et les appels de l’application à ses propres domaines.',
+  'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains via another node, a proxy or a NAT.':
+    'La protection bloque aussi les applications mobiles, les webhooks et les appels de l’application à ses propres domaines via un autre nœud, un proxy ou un NAT.',
+  'While the app is private, a page on one of its hosts usually cannot call another one (CORS).':
+    'Tant que l’application est privée, une page de l’un de ses hôtes ne peut généralement pas en appeler un autre (CORS).',
   'Create a password': 'Créer un mot de passe',
   'Open to everyone': 'Ouvrir à tous',
   'Deploy the upgrade': 'Déployer la mise à niveau',

@@ -80,7 +80,10 @@ export async function upFromCatalog(command: Command, templateName: string, flag
     const deploy = isPrivate ? deployPrivately : deployWithSettings;
     const isDeployed = await deploy(session, request, { ...flags, rehearse, stored });
     if (!isDeployed && !(flags.plan && stored)) return;
-    const lines = [...loginLines(template, target.name), ...(isPrivate ? openingLines(target.name) : [])];
+    const lines = [
+      ...loginLines(template, target.name),
+      ...(isPrivate ? await openingLines(session, request) : []),
+    ];
     for (const line of lines) printNote(session, line);
   });
 }

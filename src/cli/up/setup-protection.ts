@@ -2,6 +2,7 @@
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { hasSeveralHosts } from '../../lib/site-hosts.ts';
 import { readProgressWarning } from '../../lib/warnings.ts';
 import { EVERY_SITE } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -73,15 +74,32 @@ export async function deployPrivately(
 }
 
 /** Returns the last lines of a private installation. */
-export const openingLines = (app: string): string[] => [
-  '',
-  'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains.',
-  'When you have finished the setup, or if it needs one of these, open the app to everyone:',
-  `  covey domain unprotect ${app}`,
-];
+export async function openingLines(
+  { connection, signal }: CliSession,
+  { app = '', protect = [] }: UpRequest,
+): Promise<string[]> {
+  const { urls } = await connection
+    .call(clusterMethods.Settings, { app }, { signal })
+    // The installation has succeeded, so this must not fail the command.
+    .catch(() => ({ urls: [] }));
+  // The sites that the user has protected must stay private.
+  const [site, blockedCalls] =
+    protect.length > 0
+      ? [` '${EVERY_SITE}'`, 'calls from the app to its own domains']
+      : ['', "the app's calls to its own domains via another node, a proxy or a NAT"];
+  return [
+    '',
+    `The protection also blocks mobile apps, webhooks, and ${blockedCalls}.`,
+    ...(hasSeveralHosts(urls)
+      ? ["A page on one of the app's hosts usually cannot call another one (CORS)."]
+      : []),
+    'When you have finished the setup, or if it needs one of these, open the app to everyone:',
+    `  covey domain unprotect ${app}${site}`,
+  ];
+}
 
 function withProtectionHint(thrown: unknown, app: string): unknown {
   if (!(thrown instanceof FailedStartError)) return thrown;
-  const advice = `If ${app} calls its own domain while it starts, the protection has blocked that. Run this command again, and decline the password.`;
+  const advice = `If ${app} calls its own domain while it starts, the protection may have blocked that. Run this command again, and decline the password.`;
   return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: `${thrown.hint} ${advice}` });
 }

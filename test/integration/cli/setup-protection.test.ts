@@ -19,14 +19,14 @@ async function install(
     flags = [],
     sites = [SITE],
     fails,
-  }: { flags?: string[]; sites?: object[]; fails?: 'Up' | 'Protect' } = {},
+  }: { flags?: string[]; sites?: (typeof SITE)[]; fails?: 'Up' | 'Protect' } = {},
 ) {
   const deploys: UpRequest[] = [];
   const protects: ProtectRequest[] = [];
   const peer = await startFakePeer({
     Apps: async () => ({ apps: [] }),
     Nodes: async () => ({ checksProxyLabels: true }),
-    Settings: async () => ({ urls: [SITE.url] }),
+    Settings: async () => ({ urls: sites.map(({ url }) => url) }),
     Template: async () => ({
       entry: { catalog: 'lab', name: 'album' },
       source: { commit: 'a'.repeat(40) },
@@ -69,9 +69,23 @@ test('on a terminal, all sites are private from the first deploy, with a printed
     { app: 'album', site: '', access: 'password', password: expect.stringMatching(/^\w{24}$/) },
   ]);
   expect(output).toContain(`User name: covey-login Password: ${protects[0]?.password}`);
-  expect(output).not.toContain('token');
+  expect(output).not.toMatch(/token|CORS/);
   expect(output).toMatch(/covey (--peer \S+ )?domain unprotect album$/);
   expect(exitCode).toBe(0);
+});
+
+test.each([
+  ['https://api.album.lab', true],
+  ['https://*.album.lab', true],
+  ['http://album.lab:8080/api', false],
+])('with the second site %s, the note about CORS is printed: %s', async (url, isPrinted) => {
+  const { output } = await install(['', ''], { sites: [SITE, { ...SITE, url }] });
+  expect(output.includes('CORS')).toBe(isPrinted);
+});
+
+test('the command that opens the app retains a protection that the user has requested', async () => {
+  const { output } = await install(['', ''], { flags: ['--protect', 'album.lab/admin'] });
+  expect(output).toMatch(/domain unprotect album '\*'$/);
 });
 
 test.each<[string, ...Parameters<typeof install>]>([
