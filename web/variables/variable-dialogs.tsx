@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { joinVariableName } from '../../src/app/settings/service-variables.ts';
+import { isFullVariableName, joinVariableName } from '../../src/app/settings/service-variables.ts';
 import { t } from '../i18n.ts';
 import { FormDialog } from '../ui/dialog.tsx';
 import { Segmented, SelectField, TextField } from '../ui/fields.tsx';
@@ -31,7 +31,7 @@ export function VariableDialog({
   const [service, setService] = useState('');
   const named = { ...typed, name: joinVariableName({ service, name: typed.name }) };
   const exists = stored.includes(named.name);
-  const nameError = exists ? undefined : variableNameError(typed.name);
+  const nameError = exists || isFullVariableName(named.name) ? undefined : variableNameError(typed.name);
   const valueError = typed.action === 'set' ? valueSizeError(typed.value) : undefined;
   // The peer generates a value only for a variable that has none.
   const edit: VariableEdit =
