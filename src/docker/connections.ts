@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { ifExists } from '../lib/files.ts';
+import { ifExists, readIfExists } from '../lib/files.ts';
+import { shareReads } from '../lib/shared-reads.ts';
 
 /** The state codes of `/proc/net/tcp` and `udp` for established and listening sockets. */
 const ESTABLISHED = '01';
@@ -64,10 +65,31 @@ export interface Endpoint {
   port: number;
 }
 
-/** Whether `/proc/net/tcp` has a connection whose other end is `client`. */
-export function hasConnectionFrom(table: string, { address, port }: Endpoint): boolean {
-  const remote = `${toKernelFormats(address)[0]}:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  return table.includes(` ${remote} ${ESTABLISHED} `);
+/** Parses `ADDRESS:PORT`. Returns undefined for any other text, including an IPv6 address. */
+export function parseEndpoint(text: string): Endpoint | undefined {
+  const [, address, port] = /^(\d+(?:\.\d+){3}):(\d{1,5})$/.exec(text) ?? [];
+  return address === undefined ? undefined : { address, port: Number(port) };
+}
+
+/** The kernel's tables are slow to read, so calls within this time share one read. */
+const TABLE_READ_WINDOW_MS = 100;
+
+/** Returns a function that reads one of the kernel's tables, which is empty if it is missing. */
+export const createKernelTableReader = (
+  directory = '/proc/net',
+): ((table: 'tcp' | 'nf_conntrack') => Promise<string>) =>
+  shareReads(async (table) => (await readIfExists(`${directory}/${table}`)) ?? '', TABLE_READ_WINDOW_MS);
+
+/**
+ * Whether `/proc/net/tcp` has a connection whose other end is `client`.
+ * @param server the connection's local end. Default: any.
+ */
+export function hasConnectionFrom(table: string, client: Endpoint, server?: Endpoint): boolean {
+  const ends = (server ? [server, client] : [client]).map(
+    ({ address, port }) =>
+      `${toKernelFormats(address)[0]}:${port.toString(16).toUpperCase().padStart(4, '0')}`,
+  );
+  return table.includes(` ${ends.join(' ')} ${ESTABLISHED} `);
 }
 
 /**

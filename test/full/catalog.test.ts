@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { publishCatalog, useOnlyCatalog } from '../e2e/catalogs.ts';
-import { covey as coveyOn, eventually, record, requestVia, rootCertificate } from '../e2e/support.ts';
+import { covey as coveyOn, eventually, must, record, requestVia, rootCertificate } from '../e2e/support.ts';
 import { createLaptop, fetchPage, findLeaks, type Laptop, removeApp } from '../e2e/up/laptop.ts';
 import { createUserToken, openWebUi, type WebUi } from '../e2e/web-ui.ts';
 import { findAccessibilityViolations } from '../integration/ui/browser.ts';
@@ -13,6 +13,8 @@ import { dokployTemplate, readerTemplate, SOCKET_COMPOSE } from '../support/temp
 
 const APP = 'reader';
 const HOST = 'feeds.catalog.lab';
+const AUTH_HOST = 'auth.portal.catalog.lab';
+const NODE_IMAGE = 'node:24-trixie-slim';
 const SERVER =
   '$$s = IO::Socket::INET->new(LocalPort => 8080, Listen => 50, ReuseAddr => 1); $$SIG{PIPE} = "IGNORE"; while ($$c = $$s->accept) { while (<$$c>) { last if /^\\r$$/ } print $$c "HTTP/1.0 200 OK\\r\\n\\r\\nok"; close $$c }';
 const OTHERS = { ...dokployTemplate('admin', { compose: SOCKET_COMPOSE }), ...pagesTemplate('api') };
@@ -25,15 +27,33 @@ let password = '';
 
 const covey = (...args: string[]) => laptop.covey('', ...args);
 const variable = (name: string) => covey('exec', APP, 'web', '--', 'printenv', name);
+const mountedFiles = () => covey('exec', APP, 'web', '--', 'cat', '/etc/a.ini', '/etc/b.ini');
 
 /** Two web servers with a domain each. The second one has the given service name. */
 function pagesTemplate(second: string) {
   const service = `{ image: "debian:trixie-slim", init: true, command: [perl, -MIO::Socket, -e, '${SERVER}'] }`;
-  const domain = (name: string, host: string) =>
-    `[[config.domains]]\nserviceName = "${name}"\nport = 8080\nhost = "${host}"\n`;
   return dokployTemplate('pages', {
     compose: `services:\n  web: ${service}\n  ${second}: ${service}\n`,
-    toml: `[variables]\nmain = "$\{domain}"\n${domain('web', '$' + '{main}')}${domain(second, 'api.$' + '{main}')}`,
+    toml: twoDomains(second, 'api'),
+  });
+}
+
+/** Returns a template's settings with the app's domain for `web`, and a subdomain for a second service. */
+function twoDomains(second: string, subdomain: string): string {
+  const domain = (name: string, prefix: string) =>
+    `[[config.domains]]\nserviceName = "${name}"\nport = 8080\nhost = "${prefix}$\{main}"\n`;
+  return `[variables]\nmain = "$\{domain}"\n${domain('web', '')}${domain(second, `${subdomain}.`)}`;
+}
+
+/** `auth` responds with the Authorization header. `web` starts only if it gets that through auth's site. */
+function portalTemplate(nodeAddress: string) {
+  const serve =
+    'http.createServer((request, response) => response.end(request.headers.authorization)).listen(8080)';
+  const call = `https.get("https://${AUTH_HOST}/", { rejectUnauthorized: false }, ({ statusCode }) => { if (statusCode !== 200) throw new Error("received " + statusCode); ${serve} })`;
+  const service = (script: string) => `image: "${NODE_IMAGE}", init: true, command: [node, -e, '${script}']`;
+  return dokployTemplate('portal', {
+    compose: `services:\n  auth: { ${service(serve)} }\n  web: { ${service(call)}, extra_hosts: ["${AUTH_HOST}:${nodeAddress}"] }\n`,
+    toml: twoDomains('auth', 'auth'),
   });
 }
 
@@ -71,7 +91,7 @@ async function expectLogin(host = HOST): Promise<void> {
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, 'admin', 'pages']) await removeApp(app);
+  for (const app of [APP, 'admin', 'pages', 'portal', 'neighbor']) await removeApp(app);
   await coveyOn('node1', 'user', 'remove', 'gallery-admin');
 }
 
@@ -139,6 +159,13 @@ it('installs a template from the gallery with only a domain, which is private un
   expect(ui.errors).toEqual([]);
 });
 
+it("keeps the app's edit to a mounted file that has a variable", async () => {
+  expect(await mountedFiles()).toBe(`host=${HOST}url=https://${HOST}`);
+  await covey('exec', APP, 'web', '--', 'sh', '-c', 'printf " edited " >> /etc/a.ini');
+  await covey('move', APP, '--to', (await record(APP))?.slave ?? '', '--yes');
+  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${HOST}`);
+});
+
 it('gives a service variables that its template does not have, in the CLI and in the web UI', async () => {
   const output = await covey('env', 'set', APP, 'TZ=Europe/Paris');
   expect(output).toContain(`covey env set ${APP} SERVICE:TZ`);
@@ -198,10 +225,19 @@ it('shows the difference in the web UI, and upgrades there', async () => {
   expect(ui.errors).toEqual([]);
 });
 
-it('passes a new domain to the template', async () => {
+it('passes a new domain to the template, and to the mounted files that are not edited', async () => {
   const host = `new.${HOST}`;
   await covey('domain', 'add', APP, host, '--yes');
-  await covey('domain', 'remove', APP, HOST, '--yes');
+  const { all } = await laptop.attempt('', ['domain', 'remove', APP, HOST, '--yes']);
+  expect(all).toMatch(/web:\/etc\/a.ini was edited.*\/.covey\/configs\/files-a.ini/s);
+  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${host}`);
+  expect(await covey('exec', APP, 'web', '--', 'cat', '/.covey/configs/files-a.ini')).toBe(`host=${host}`);
+  // The new domain is written before the start, so the undo has to restore the previous one.
+  const failing = ['--env', 'COVEY_DOMAIN=other', '--env', 'web:DATABASE_URL=none'];
+  const failed = await laptop.attempt('', ['up', 'catalog:reader', '--yes', '--no-rehearse', ...failing]);
+  expect(failed.all).toMatch(/a.ini was edited|undone/);
+  expect(failed.exitCode).not.toBe(0);
+  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${host}`);
   expect(await variable('BASE_URL')).toBe(`https://${host}`);
   await expectLogin(host);
 });
@@ -241,4 +277,37 @@ it('installs a template with access to the node only with explicit consent', asy
   expect(await record('admin')).toBeUndefined();
   await covey('up', 'catalog:admin', '--yes', '--allow-host-access');
   expect(await record('admin')).toBeDefined();
+});
+
+it('admits the calls of a private app to its own sites on its node, and no other caller', async () => {
+  const [master, other] = [await lab.address('node1'), await lab.address('node2')];
+  await lab.copyImageToMachines(NODE_IMAGE);
+  await publishCatalog({ ...readerTemplate(15), ...OTHERS, ...portalTemplate(master) });
+  const onMaster = ['--master', 'node1', '--no-replica', '--allow-host-access'];
+  const args = ['up', 'catalog:portal', '--domain', 'portal.catalog.lab', ...onMaster];
+  expect(await laptop.answer('', args, '\n')).toMatch(/portal is private.*CORS/s);
+
+  /** Calls the site at a node's address from a container's network. Returns the body and the status. */
+  const call = async (container: string, address: string, ...options: string[]) => {
+    const pid = await must('node1', 'docker', 'inspect', '-f', '{{.State.Pid}}', container);
+    const curl = ['curl', '-sk', '-w', ' %{http_code}', '--connect-to', `::${address}:`, ...options];
+    const request = ['-H', 'Authorization: Bearer own', `https://${AUTH_HOST}/`];
+    return await must('node1', 'nsenter', '-t', pid.trim(), '-n', ...curl, ...request);
+  };
+  const own = 'portal-web-1';
+  expect(await call(own, master)).toBe('Bearer own 200');
+  expect(await call(own, other)).toMatch(/ 401$/);
+  expect(await call(own, master, '-H', 'X-Forwarded-For: 192.0.2.9')).toMatch(/ 401$/);
+
+  await laptop.write('neighbor', {
+    'compose.yaml': `services:\n  web: { image: "${NODE_IMAGE}", init: true, command: sleep infinity, networks: [cluster_default] }\nnetworks:\n  cluster_default: { external: true }\n`,
+  });
+  await laptop.covey('neighbor', 'up', '--master', 'node1', '--no-replica', '--yes');
+  const format = '{{.NetworkSettings.Networks.cluster_default.IPAddress}}';
+  const ownAddress = (await must('node1', 'docker', 'inspect', '-f', format, own)).trim();
+  const forged = ['Covey-Client', 'X-Forwarded-For', 'X-Real-Ip'].map((name) => [name, ownAddress] as const);
+  for (const options of [[], ...forged.map((header) => ['-H', header.join(': ')])])
+    expect(await call('neighbor-web-1', master, ...options)).toMatch(/ 401$/);
+  const visit = { host: AUTH_HOST, ca: await rootCertificate('node1'), headers: Object.fromEntries(forged) };
+  for (const node of ['node1', 'node2']) expect((await requestVia(node, visit)).status).toBe(401);
 });

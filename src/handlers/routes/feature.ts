@@ -15,6 +15,7 @@ import { ROUTE_ACCESS_RULES } from './rules.ts';
 import { createSiteAccessCheck } from './site-protection/access-check.ts';
 import { serveSiteAccess } from './site-protection/access-server.ts';
 import { createExposedSitesCheck } from './site-protection/exposed-sites.ts';
+import { createOwnCallCheck } from './site-protection/own-calls.ts';
 import { protectHandler } from './site-protection/protect.ts';
 import { createSiteSignerLoader } from './site-protection/signing.ts';
 import { openSiteHandler } from './site-protection/single-sign-on.ts';
@@ -40,6 +41,13 @@ export function routesFeature(
       const { issuer, sites } = settings.login.get();
       return issuer === undefined ? undefined : sites[0];
     },
+    isOwnCall: createOwnCallCheck({
+      nodeAddresses: () => [
+        ...(watched.view.get()?.members ?? []).flatMap(({ name, address }) => (name === node ? address : [])),
+        ...config.publicAddresses,
+      ],
+      listContainers: (project) => docker.containers({ project }),
+    }),
   });
   return {
     rules: ROUTE_ACCESS_RULES,

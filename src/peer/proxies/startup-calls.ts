@@ -3,13 +3,17 @@ import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
 import { appModelOf } from '../../app/model.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
-import { type Endpoint, hasConnectionFrom, translatedSourceOf } from '../../docker/connections.ts';
+import {
+  createKernelTableReader,
+  type Endpoint,
+  hasConnectionFrom,
+  parseEndpoint,
+  translatedSourceOf,
+} from '../../docker/connections.ts';
 import type { Container } from '../../docker/engine.ts';
 import { containerHostNames } from '../../engine/actions/drain.ts';
 import { acceptsConnections } from '../../engine/actions/readiness/probes.ts';
-import { readIfExists } from '../../lib/files.ts';
 import { pollFor } from '../../lib/retry.ts';
-import { sleep } from '../../lib/sleep.ts';
 import type { HeldRequest, StartupCallCheck } from '../../proxy/cutover/hold-server.ts';
 import { withNextSites } from '../../proxy/cutover/next-sites.ts';
 import { holdId } from '../../render/haproxy/hold.ts';
@@ -39,9 +43,8 @@ export interface StartupCallDeps {
  * any client.
  */
 export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck {
-  const { view, containers, heldSince, tables = '/proc/net' } = deps;
-  const readSockets = sharedReader(`${tables}/tcp`);
-  const readTranslations = sharedReader(`${tables}/nf_conntrack`);
+  const { view, containers, heldSince, tables } = deps;
+  const readTable = createKernelTableReader(tables);
 
   /** Returns a test for the containers of the held app, or undefined if it has no settings. */
   function containerFilterOf(id: string): ContainerFilter | undefined {
@@ -64,8 +67,8 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
    * local ones, so the kernel must confirm the connection.
    */
   async function originOf(client: Endpoint, isFromNode: boolean): Promise<string | null> {
-    if (isFromNode) return translatedSourceOf(await readTranslations(), client) ?? null;
-    return hasConnectionFrom(await readSockets(), client) ? client.address : null;
+    if (isFromNode) return translatedSourceOf(await readTable('nf_conntrack'), client) ?? null;
+    return hasConnectionFrom(await readTable('tcp'), client) ? client.address : null;
   }
 
   async function findCaller({ id, client }: HeldRequest, isOfApp: ContainerFilter, signal: AbortSignal) {
@@ -112,25 +115,5 @@ export function createStartupCallCheck(deps: StartupCallDeps): StartupCallCheck 
     const caller = isOfApp && (await findCaller(request, isOfApp, signal));
     if (caller) await awaitUpstream(request.upstream, caller, signal);
     return caller !== undefined && !signal.aborted;
-  };
-}
-
-function parseEndpoint(text: string): Endpoint | undefined {
-  const [, address, port] = /^(\d+(?:\.\d+){3}):(\d{1,5})$/.exec(text) ?? [];
-  return address === undefined ? undefined : { address, port: Number(port) };
-}
-
-/**
- * Returns a function that reads a kernel table, which is empty if it is missing. The table is slow to
- * read, so calls that arrive within a short time share one read, which starts after all of them.
- */
-function sharedReader(path: string): () => Promise<string> {
-  let next: Promise<string> | undefined;
-  return () => {
-    next ??= sleep(POLL_INTERVAL_MS).then(async () => {
-      next = undefined;
-      return (await readIfExists(path)) ?? '';
-    });
-    return next;
   };
 }

@@ -15,7 +15,15 @@ export const ACCESS_REQUEST_HEADERS = {
   method: 'covey-method',
   uri: 'covey-uri',
   client: 'covey-client',
+  /** The X-Forwarded-For header as it has arrived. */
+  forwardedFor: 'covey-forwarded-for',
 } as const;
+
+/**
+ * The subrequest's path has both ends of the client's connection. A client could forge a header for
+ * them while Caddy still has the configuration of an older peer, which does not overwrite that header.
+ */
+const ACCESS_REQUEST_URI = '/{http.request.remote}/{http.request.local}?';
 
 /** The peer's responses that let a request continue. Caddy sends any other one to the client. */
 export const ACCESS_STATUS = {
@@ -67,7 +75,7 @@ const NO_STORE = { 'Cache-Control': ['no-store'] };
 
 /** Returns the route that asks the peer about a protected request, as `forward_auth` does. */
 export function accessCheckRoute(run: string): ConditionalRoute {
-  const { app, host, method, uri, client } = ACCESS_REQUEST_HEADERS;
+  const { app, host, method, uri, client, forwardedFor } = ACCESS_REQUEST_HEADERS;
   const sessionCookie = '{http.reverse_proxy.header.Set-Cookie}';
   const admit = [
     { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }] },
@@ -81,7 +89,7 @@ export function accessCheckRoute(run: string): ConditionalRoute {
     upstreams: [{ dial: `unix/${siteAccessSocket(run)}` }],
     // Requests wait for a peer that is restarting.
     load_balancing: { try_duration: '3s', try_interval: '100ms' },
-    rewrite: { method: 'GET', uri: '/?' },
+    rewrite: { method: 'GET', uri: ACCESS_REQUEST_URI },
     headers: {
       request: {
         delete: ['Connection', 'Upgrade', 'Expect', 'Te', 'Trailer'],
@@ -91,6 +99,7 @@ export function accessCheckRoute(run: string): ConditionalRoute {
           [method]: ['{http.request.method}'],
           [uri]: ['{http.request.uri}'],
           [client]: ['{http.vars.client_ip}'],
+          [forwardedFor]: ['{http.request.header.X-Forwarded-For}'],
         },
       },
     },

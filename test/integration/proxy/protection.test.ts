@@ -58,6 +58,7 @@ async function startAccessServer(name: NodeName): Promise<void> {
     authenticateToken: (token) => authenticate(token === TOKEN),
     authenticateTokenId: (id) => authenticate(id === 'id'),
     webUi: () => undefined,
+    isOwnCall: async () => false,
   });
   const logger = createLogger({ level: 'silent' });
   accessServers.set(name, await serveSiteAccess(check, siteAccessSocket(nodes[name].run), logger));

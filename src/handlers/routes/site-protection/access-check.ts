@@ -8,8 +8,10 @@ import { serviceCheckUrls } from '../../../consul/registration.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { memoizeByObject } from '../../../lib/memoize.ts';
 import { ACCESS_STATUS } from '../../../proxy/caddy/protection.ts';
+import { withNextSites } from '../../../proxy/cutover/next-sites.ts';
 import { holdId } from '../../../render/haproxy/hold.ts';
-import { coversHost, splitProtectedSite } from '../../../render/protection.ts';
+import { coversHost, EVERY_SITE, splitProtectedSite } from '../../../render/protection.ts';
+import type { OwnCallCheck } from './own-calls.ts';
 import { type CheckSitePassword, createSitePasswordCheck } from './password-attempts.ts';
 import {
   ACCESS_UNAVAILABLE,
@@ -42,6 +44,7 @@ export interface SiteAccessDeps {
   authenticateTokenId: (id: string) => AuthenticatedCaller;
   /** The URL of the web UI, if single sign-on is configured. */
   webUi: () => string | undefined;
+  isOwnCall: OwnCallCheck;
 }
 
 /** Decides on a request. It throws if it cannot decide, and the request is then rejected. */
@@ -56,9 +59,15 @@ interface ProtectedRequest {
   signer: SiteSigner | undefined;
 }
 
-/** Maps each `holdId` to its app. Requests that were held during a rename have the former one. */
+const protectedAppsIn = (view: ClusterView): NamedRecord[] =>
+  recordedAppsIn(view).filter(({ record }) => record.protection?.length);
+
+/**
+ * Maps each `holdId` to its app. Requests that were held during a rename have the former one. An app
+ * can call its own sites before its first protected record is committed.
+ */
 const protectedAppsOf = memoizeByObject((view: ClusterView) => {
-  const apps = recordedAppsIn(view).filter(({ record }) => record.protection?.length);
+  const apps = [...protectedAppsIn(withNextSites(view)), ...protectedAppsIn(view)];
   const renamed = apps.flatMap((app) => {
     const former = app.record.former_names?.at(-1)?.name;
     const isFree = former !== undefined && !view.apps.some(({ name }) => name === former);
@@ -82,9 +91,14 @@ export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
     if (!request.isSecure && isServedOverTls(request, app))
       return { status: 308, headers: { location: `https://${request.host}${request.uri}` } };
     const protectedRequest = { request, app, rule, signer: await deps.loadSigner() };
-    return rule.password_hash === undefined
-      ? checkSignIn(deps, protectedRequest)
-      : await checkPasswordSite(checkPassword, protectedRequest, rule.password_hash);
+    const response =
+      rule.password_hash === undefined
+        ? checkSignIn(deps, protectedRequest)
+        : await checkPasswordSite(checkPassword, protectedRequest, rule.password_hash);
+    // If the app's sites have different rules, a client of one could make the app fetch a page of another.
+    const hasOneRule = rule.site === EVERY_SITE && app.record.protection?.length === 1;
+    if (response.status < 300 || !hasOneRule) return response;
+    return (await deps.isOwnCall(request, app)) ? admit(request) : response;
   };
 }
 

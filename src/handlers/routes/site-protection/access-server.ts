@@ -26,8 +26,8 @@ export function serveSiteAccess(
   logger: Logger,
 ): Promise<{ close(): Promise<void> }> {
   const logFilter = createLogFilter();
-  const decide = async ({ headers }: IncomingMessage): Promise<AccessResponse> => {
-    const request = readSiteRequest(headers);
+  const decide = async ({ headers, url }: IncomingMessage): Promise<AccessResponse> => {
+    const request = readSiteRequest(headers, url);
     try {
       return request === undefined ? MALFORMED_REQUEST : await check(request);
     } catch (thrown) {

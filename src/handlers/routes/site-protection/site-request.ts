@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { type Endpoint, parseEndpoint } from '../../../docker/connections.ts';
 import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
 import { ACCESS_REQUEST_HEADERS } from '../../../proxy/caddy/protection.ts';
 
@@ -17,16 +18,22 @@ export interface SiteRequest {
   uri: string;
   path: string;
   clientAddress: string;
+  /** Both ends of the client's connection. Undefined for IPv6, and if a proxy has sent the request. */
+  connection: { client: Endpoint; server: Endpoint } | undefined;
   headers: IncomingHttpHeaders;
 }
 
-/** Returns undefined if the host or the URI could not safely be part of a redirect. */
-export function readSiteRequest(headers: IncomingHttpHeaders): SiteRequest | undefined {
+/**
+ * Returns undefined if the host or the URI could not safely be part of a redirect.
+ * @param url the subrequest's own path
+ */
+export function readSiteRequest(headers: IncomingHttpHeaders, url = ''): SiteRequest | undefined {
   const read = (name: keyof typeof ACCESS_REQUEST_HEADERS) =>
     String(headers[ACCESS_REQUEST_HEADERS[name]] ?? '');
   const [host, uri] = [read('host').toLowerCase(), read('uri')];
   if (!/^[\w.-]+$/.test(host) || !uri.startsWith('/')) return undefined;
   const isSecure = headers['x-forwarded-proto'] === 'https';
+  const [, client, server] = url.split(/[/?]/).map(parseEndpoint);
   return {
     appId: read('app'),
     isSecure,
@@ -36,6 +43,7 @@ export function readSiteRequest(headers: IncomingHttpHeaders): SiteRequest | und
     uri,
     path: uri.replace(/\?.*/s, ''),
     clientAddress: read('client'),
+    connection: client && server && read('forwardedFor') === '' ? { client, server } : undefined,
     headers,
   };
 }

@@ -38,6 +38,7 @@ function createSite() {
     authenticateToken: authenticate,
     authenticateTokenId: authenticate,
     webUi: () => WEB_UI,
+    isOwnCall: async () => false,
   });
   const kv = fakeKv();
   kv.write('app/shop', stored());
