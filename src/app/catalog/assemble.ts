@@ -14,7 +14,7 @@ import {
   type WrittenMount,
 } from './compose-document.ts';
 import { defaultOf } from './expressions.ts';
-import { applyHttpsSettings } from './https-settings.ts';
+import { applyImageCorrections } from './image-corrections.ts';
 import { createUrlRewriter } from './own-urls.ts';
 import { repairPostgresMount } from './services.ts';
 import { distinctSites, replaceTraefikLabels, type TemplateSite } from './sites.ts';
@@ -81,7 +81,8 @@ export function assembleProject({ document, sites, generated, ...parts }: Projec
     const ports = own.map(({ port }) => port);
     if (ports.length > 0) service.expose = [...new Set([...ports, ...itemsOf(service.expose)].map(String))];
     if (service.volumes) service.volumes = itemsOf(service.volumes).map(withUsableSource);
-    if (served.length > 0) applyHttpsSettings(service);
+    if (served.length > 0)
+      generated = [...generated, ...applyImageCorrections(service, { ...project, contents })];
     repairPostgresMount(service);
     replaceTraefikLabels(service, own);
   }
