@@ -24,7 +24,12 @@ async function install(
   const deploys: UpRequest[] = [];
   const protects: ProtectRequest[] = [];
   const peer = await startFakePeer({
-    Apps: async () => ({ apps: [] }),
+    Apps: async () => ({
+      apps: deploys.map(({ app, protect }) => ({
+        name: app,
+        protections: protect.map((site) => ({ site })),
+      })),
+    }),
     Nodes: async () => ({ checksProxyLabels: true }),
     Settings: async () => ({ urls: sites.map(({ url }) => url) }),
     Template: async () => ({
