@@ -25,6 +25,8 @@ export interface DataFile {
   file: string;
   key: string;
   volume: string;
+  /** Each mount of it, as `SERVICE:/PATH`. */
+  mounts: string[];
   format: DataFileFormat;
   isLinked: boolean;
   isMounted: boolean;
@@ -33,8 +35,10 @@ export interface DataFile {
 /** Returns the files that a pinned release stores in volumes of their own. */
 export function dataFilesOf(pinned: unknown): DataFile[] {
   const { paths } = appSummarySchema.parse(mapModelStrings(summaryOf(pinned) ?? {}, unescapeText));
-  return paths.flatMap(({ path, seed, volume, file }) =>
-    file && seed && volume ? [{ ...file, path, file: seed, key: generatedVolumeKey(path), volume }] : [],
+  return paths.flatMap(({ path, seed, volume, mounts, file }) =>
+    file && seed && volume
+      ? [{ ...file, path, file: seed, key: generatedVolumeKey(path), volume, mounts }]
+      : [],
   );
 }
 

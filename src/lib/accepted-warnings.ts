@@ -19,6 +19,7 @@ const LASTING_REASONS: ReadonlySet<string> = new Set<WarningReason>([
   'variable-visible',
   'data-not-replicated',
   'directory-shared',
+  'config-not-stored',
   'database-file-mounted',
   'volume-driver-unknown',
   'volume-label-ignored',

@@ -43,6 +43,8 @@ export const WARNING_REASONS = {
     'release-directory-kept',
     'unprotected-writes',
     'data-not-restored',
+    'config-not-stored',
+    'config-edited',
     'database-file-mounted',
     'database-read-only',
     'database-conversion',

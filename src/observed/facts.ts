@@ -46,6 +46,9 @@ export const GATED_REPLICATION_CAPABILITY = 'gated-replication';
 /** The peer leads a domain to a service on the host network. */
 export const HOST_SITES_CAPABILITY = 'host-sites';
 
+/** The peer stores a Compose config as a data file. */
+export const STORED_CONFIGS_CAPABILITY = 'stored-configs';
+
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 

@@ -135,6 +135,7 @@ it('installs a template from the gallery with only a domain, which is private un
   password = await variable('ADMIN_PASSWORD');
   await ui.waitForText(`covey domain unprotect ${APP}`);
   expect(await findAccessibilityViolations(ui.page)).toEqual([]);
+  expect(await ui.page.evaluate('document.body.innerText')).not.toContain('CORS');
   await ui.click('Create a password');
   await ui.waitForText('Password (shown only now)');
   const sitePassword = (await ui.textsOf('dialog .command code')).find((text) => /^\w{32}$/.test(text));
@@ -182,6 +183,9 @@ it('gives a service variables that its template does not have, in the CLI and in
   await ui.click('Add a variable');
   await ui.fill('Name', 'BATCH_SIZE');
   await ui.page.select('dialog select', 'web');
+  await ui.fill('Value', '7');
+  await ui.submit('Add to the changes');
+  await ui.page.click('[aria-label="Change web:BATCH_SIZE"]');
   await ui.fill('Value', '7');
   await ui.submit('Add to the changes');
   await ui.click('Apply the changes');
@@ -253,6 +257,10 @@ it('protects all sites of an installation on a terminal, and prints the command 
   const headers = { authorization: `Basic ${btoa(`covey-login:${/Password: +(\w+)/.exec(screen)?.[1]}`)}` };
   const ca = await rootCertificate(GATEWAY);
   for (const host of hosts) expect((await requestVia(GATEWAY, { host, ca, headers })).body).toBe('ok');
+  await ui.open('new/catalog/lab/pages');
+  await ui.fill('Domain', 'more.catalog.lab');
+  await ui.click('Review');
+  await ui.waitForText('(CORS)');
   await laptop.paste(screen.trim().split('\n').at(-1) ?? '');
   for (const host of hosts) expect(await fetchPage(GATEWAY, host, '/')).toBe('ok');
 });

@@ -29,7 +29,7 @@ export const coolifyTemplate = (name: string, compose: string, header = ''): Cat
   [`templates/compose/${name}.yaml`]: `# slogan: The ${name} app.\n# category: Media\n# tags: photo, video\n${header}\n${compose}`,
 });
 
-/** Miniflux with PostgreSQL, on the lab's images. Its admin's password is in a mounted file too. */
+/** Miniflux with PostgreSQL, on the lab's images. Mounted files have its admin's password and its domain. */
 export const readerTemplate = (pollingMinutes = 60): CatalogFiles =>
   dokployTemplate('reader', {
     meta: { name: 'Reader', description: 'Reads <b>feeds</b>.', tags: ['feeds'] },
@@ -38,7 +38,7 @@ export const readerTemplate = (pollingMinutes = 60): CatalogFiles =>
     image: miniflux/miniflux:covey-lab
     env_file: .env
     ports: [8080]
-    volumes: ["../files/login.txt:/etc/login.txt:ro"]
+    volumes: ["../files/login.txt:/etc/login.txt:ro", "../files/a.ini:/etc/a.ini", "../files/b.ini:/etc/b.ini"]
     depends_on:
       db: { condition: service_healthy }
   db:
@@ -78,6 +78,14 @@ host = "\${main_domain}"
 [[config.mounts]]
 filePath = "login.txt"
 content = "operator:\${admin_password}"
+
+[[config.mounts]]
+filePath = "a.ini"
+content = "host=\${main_domain}"
+
+[[config.mounts]]
+filePath = "b.ini"
+content = "url=https://\${main_domain}"
 `,
   });
 

@@ -92,7 +92,6 @@ function Form({ id, template }: { id: string; template: TemplateReply }) {
           />
           <QuestionFields questions={template} {...form} />
           <FixedPasswords template={template} {...form} />
-          <UnstoredFiles files={template.unstoredFiles} />
           <Collapsible title={t('Name of the app: {}', name)}>
             {() => (
               <TextField
@@ -133,16 +132,6 @@ function FixedPasswords({
     </Alert>
   );
 }
-
-const UnstoredFiles = ({ files }: { files: readonly string[] }) =>
-  files.length > 0 && (
-    <Alert
-      tone="warn"
-      title={t('If the app edits these files, the edits are lost when its container is replaced.')}
-    >
-      <p class="multiline">{files.join(', ')}</p>
-    </Alert>
-  );
 
 /**
  * Shows the plan of the installation, and starts it. The plan has no protection, so it also rejects a

@@ -23,8 +23,6 @@ export const FRENCH_CATALOG: Readonly<Record<string, string>> = {
   Install: 'Installer',
   'Anyone can look up these default passwords.': 'Ces mots de passe par défaut sont publics.',
   'Replace them': 'Les remplacer',
-  'If the app edits these files, the edits are lost when its container is replaced.':
-    'Si l’application modifie ces fichiers, les modifications sont perdues au remplacement de son conteneur.',
   'Rehearse the upgrade': 'Répéter la mise à niveau',
   'The template has changed': 'Le modèle a changé',
   'Address and login': 'Adresse et identifiants',

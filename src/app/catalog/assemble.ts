@@ -4,7 +4,8 @@ import { dump } from 'js-yaml';
 import { asObject, isJsonObject, type JsonObject, objectsIn } from '../../lib/json.ts';
 import { referencedNames, splitReferences } from '../definition/interpolation.ts';
 import { mapModelStrings, unescapeText } from '../definition/model-text.ts';
-import { isSingleFile, isSystemPath } from '../settings/data/classify.ts';
+import { isOnlyRead, isSingleFile, isSystemPath } from '../settings/data/classify.ts';
+import { configPathOf } from '../settings/data/mount-paths.ts';
 import {
   type ComposeDocument,
   isVolumeName,
@@ -90,7 +91,7 @@ export function assembleProject({ document, sites, generated, ...parts }: Projec
   const mounts = services.flatMap(({ volumes }) => itemsOf(volumes).map(parseMount));
   const extension = {
     domains: served.map(({ host, path, service, port }) => `${host}${path}=${service}:${port}`),
-    data: [...new Set(mounts.filter(isHostDataDirectory).map(({ source }) => source))],
+    data: [...new Set(mounts.filter(isHostDataDirectory).map(({ source }) => source)), ...configs.editable],
   };
   const compose = withoutEmptyValues({
     ...project,
@@ -162,19 +163,21 @@ function declaredVolumes(project: JsonObject, mounts: readonly WrittenMount[]): 
 
 /**
  * Turns the files that contain variables into compose configs, so that no value is part of the source.
- * Returns the configs, and the paths that they replace.
+ * Returns the configs, the paths that they replace, and the names of those that the app may edit.
  */
 function mountContentsAsConfigs(services: readonly JsonObject[], contents: ReadonlyMap<string, string>) {
   const paths = new Set(
     [...contents].flatMap(([path, text]) => (referencedNames(text).length > 0 ? [path] : [])),
   );
   const declared = new Map<string, JsonObject>();
-  const referenceTo = (path: string, target: string): JsonObject => {
+  const editable = new Set<string>();
+  const referenceTo = (path: string, target: string, isReadOnly: boolean): JsonObject => {
     const content = contents.get(path) ?? '';
     const source = path.replace(/^\.\//, '').replace(/[^\w.-]/g, '-');
     if ((declared.get(source)?.content ?? content) !== content)
       throw templateError(`The template has several files with a name like ${quoteTemplateText(path)}.`);
     declared.set(source, { content });
+    if (!isReadOnly && !isOnlyRead(target)) editable.add(configPathOf(source));
     return { source, target, mode: isScript(content) ? 0o755 : 0o644 };
   };
   for (const service of services) {
@@ -188,11 +191,11 @@ function mountContentsAsConfigs(services: readonly JsonObject[], contents: Reado
       // A writable directory may also get data. Compose cannot copy a config into a read-only one.
       const stays = !isReadOnly && !contents.has(source);
       for (const path of inside.filter((each) => !stays || paths.has(each)))
-        configs.push(referenceTo(path, posix.join(target, path.slice(source.length))));
+        configs.push(referenceTo(path, posix.join(target, path.slice(source.length)), isReadOnly));
       return stays;
     });
     if (service.volumes) service.volumes = volumes;
     if (configs.length > 0) service.configs = configs;
   }
-  return { declared: Object.fromEntries(declared), paths };
+  return { declared: Object.fromEntries(declared), paths, editable };
 }

@@ -109,6 +109,8 @@ export const appSettingsSchema = z.looseObject({
    * they keep their networks when they move, fail over or are restored.
    */
   keeps_host_network: z.boolean().optional(),
+  /** True if a Compose config can be data. Releases of 0.4.0 do not have it. */
+  stores_configs: z.boolean().optional(),
   variables: variablesSchema.optional(),
   /** True if `covey app adopt` converted the app. Its volumes then keep the names that they had. */
   adopted: z.boolean().optional(),

@@ -134,10 +134,6 @@ function printTemplate(session: CliSession, template: TemplateReply, variables: 
     return;
   }
   printWrapped(templateLines(template, variables).join('\n'));
-  for (const file of template.unstoredFiles) {
-    const warning = `warning: If the app edits ${file}, the edit is lost when its container is replaced.`;
-    printNote(session, sanitizeLine(warning));
-  }
   const { change } = template;
   if (!change) return;
   printNote(session, change.isChanged ? '\nThe template has changed:' : '\nThe template has not changed.');

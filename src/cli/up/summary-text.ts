@@ -1,3 +1,4 @@
+import { isConfigSeed } from '../../app/settings/data/config-volumes.ts';
 import type { DifferenceId } from '../../app/settings/differences.ts';
 import { sanitizeLine } from '../output.ts';
 
@@ -141,6 +142,7 @@ function protectionText(path: PrintablePath, { hasReplica = true, isNewVolume }:
       : (PROTECTION[protection] ?? protection);
   if (unprotected) return `NOT PROTECTED, ${text}`;
   if (protection !== 'replicated' || isNewVolume?.(volume) === false) return text;
+  if (seed && isConfigSeed(seed)) return `${text}, follows its content until it is edited`;
   return `${text}, ${seed && !seedIsEmpty ? 'filled once from the source' : 'starts empty'}`;
 }
 

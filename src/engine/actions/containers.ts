@@ -8,11 +8,13 @@ import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script
 import { awaitedServicesOf } from '../../docker/compose/start-conditions.ts';
 import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import { updateConfigsOfRelease } from '../../docker/stored-configs.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { exists } from '../../lib/release-dirs.ts';
+import { warningFields } from '../../lib/warnings.ts';
 import { delayField } from '../delays.ts';
 import type { OutgoingMoves } from '../guards/outgoing-moves.ts';
-import { imageIdsSchema } from '../results.ts';
+import { imageIdsSchema, warningsOfResult } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
 import type { HealthDeps } from './health.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
@@ -99,6 +101,7 @@ export const stopStep = defineNodeStep({
   undo: async (deps, action, result, options) => {
     const { folder, project, running, underscores, services, partial } = action;
     const faults = earlierFaultsOf(result);
+    await updateConfigsOfRelease(deps.compose, action, options.signal);
     if (partial) return restorePreviousRelease(deps, { folder, project, ...partial }, faults, options);
     if (action.movesTo !== undefined) await deps.outgoingMoves.end(folder);
     const { signal, report } = options;
@@ -144,6 +147,7 @@ export const startStep = defineNodeStep({
   app: 'starts',
   run: async (deps: StartDeps, action, options) => {
     const { folder, project, only, underscores, services, created, partial, isFailover } = action;
+    const warnings = await updateConfigsOfRelease(deps.compose, action, options.signal);
     const startedAt = performance.now();
     if (partial) await startReplacements(deps, { folder, project }, partial, options);
     else if (
@@ -159,8 +163,10 @@ export const startStep = defineNodeStep({
       );
     const awaited = awaitedServicesOf(await readPinnedModel(folder));
     const started = awaited.filter((service) => partial?.services.includes(service) ?? true);
-    return delayField('dependencies', started, performance.now() - startedAt);
+    const delay = delayField('dependencies', started, performance.now() - startedAt);
+    return warnings.length > 0 ? { ...delay, ...warningFields(warnings) } : delay;
   },
+  warnings: warningsOfResult,
   undo: async (deps, action, _result, { signal }) => {
     const { partial, newVolumes, isPreview } = action;
     const tasks = await taskRemarks(deps.engine, action, signal);

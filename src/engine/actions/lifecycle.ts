@@ -9,6 +9,7 @@ import {
   saveSecrets,
 } from '../../docker/compose/secret-refresh.ts';
 import type { Container } from '../../docker/engine.ts';
+import { updateConfigsOfRelease } from '../../docker/stored-configs.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningFields } from '../../lib/warnings.ts';
@@ -77,8 +78,9 @@ export const resumeStep = defineNodeStep({
   run: async (deps: ResumeDeps, { kind: _, ...selection }, options) => {
     await refreshSecretVariables(deps.secrets, selection, options.signal);
     const before = await serviceContainers(deps.engine, selection, options.signal);
+    const warnings = await updateConfigsOfRelease(deps.compose, selection, options.signal);
     await startSelection(deps, selection, options);
-    const warnings = await addressWarningsOf(deps, selection, before, options.signal);
+    warnings.push(...(await addressWarningsOf(deps, selection, before, options.signal)));
     return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
   warnings: preStopWarningsOf,

@@ -34,7 +34,7 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { HOST_SITES_CAPABILITY } from '../../observed/facts.ts';
+import { HOST_SITES_CAPABILITY, STORED_CONFIGS_CAPABILITY } from '../../observed/facts.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import {
@@ -175,17 +175,21 @@ async function completeSpec(
   const { tenant, dryRun, signal } = operation;
   const { spec, owner, members } = resolved;
   let { settings } = spec;
+  const isSupported = (capability: string) =>
+    reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
+      peer ? peer.capabilities?.includes(capability) : isDown,
+    );
   // An import copies directories only.
-  if (!request.import && !existing?.record.importing)
+  if (!request.import && !existing?.record.importing) {
     settings = await withDataFiles(deps, settings, { operation, existing, members });
+    if (isSupported(STORED_CONFIGS_CAPABILITY)) settings = { ...settings, stores_configs: true };
+  }
   // A change of the variables or domains must not move a served container to another network. Nor may
   // a deploy open the port of a private site on the master.
   const mayChangeNetworks =
     !existing?.record.domains.length || (Boolean(request.source) && !hasRestrictedSite(existing.record));
-  const servesHostSites = reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
-    peer ? peer.capabilities?.includes(HOST_SITES_CAPABILITY) : isDown,
-  );
-  if (mayChangeNetworks && servesHostSites) settings = { ...settings, keeps_host_network: true };
+  if (mayChangeNetworks && isSupported(HOST_SITES_CAPABILITY))
+    settings = { ...settings, keeps_host_network: true };
   if (request.variables) {
     const { variables: current, ...others } = settings;
     const scope = { app, owner: owner?.name };

@@ -33,6 +33,7 @@ import {
   PROXY_TLS_CAPABILITY,
   REHEARSAL_CAPABILITY,
   SERVICE_VARIABLES_CAPABILITY,
+  STORED_CONFIGS_CAPABILITY,
   TEMPLATES_CAPABILITY,
 } from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
@@ -101,6 +102,7 @@ export function createNodeGossip(deps: {
       OFFLINE_PREVIEW_CAPABILITY,
       TEMPLATES_CAPABILITY,
       HOST_SITES_CAPABILITY,
+      STORED_CONFIGS_CAPABILITY,
       LEASE_TERMS_CAPABILITY,
       GATED_REPLICATION_CAPABILITY,
       SERVICE_VARIABLES_CAPABILITY,

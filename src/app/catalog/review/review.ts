@@ -1,6 +1,4 @@
-import { asObject, objectsIn } from '../../../lib/json.ts';
 import { DOMAIN_VARIABLE } from '../../settings/domain.ts';
-import { type ComposeDocument, itemsOf } from '../compose-document.ts';
 import { isPresetVariable } from '../expressions.ts';
 import { assertProjectFiles, type TemplateProject } from '../template.ts';
 import { hostAccessOf } from './host-access.ts';
@@ -15,7 +13,6 @@ export interface TemplateReview {
   inputs: RequiredVariable[];
   hostAccess: string[];
   fixedPasswords: FixedPassword[];
-  unstoredFiles: string[];
   login: LoginPart[];
   /** Undefined if no tenant may deploy the project. */
   tenantNeeds: TenantNeeds | undefined;
@@ -33,17 +30,7 @@ export function reviewProject(project: TemplateProject): TemplateReview {
     inputs: required.filter(({ name }) => !isPresetVariable(name)),
     hostAccess,
     fixedPasswords: fixedPasswordsOf(model),
-    unstoredFiles: unstoredFilesOf(model.resolved),
     login: loginPartsOf(model),
     tenantNeeds: hostAccess.length === 0 ? tenantNeedsOf(model.resolved) : undefined,
   };
-}
-
-/** Returns `SERVICE:PATH` for each file that compose writes into a container, where no volume stores it. */
-function unstoredFilesOf({ services, configs }: ComposeDocument): string[] {
-  return Object.entries(services).flatMap(([name, service]) =>
-    objectsIn(itemsOf(service.configs))
-      .filter(({ source }) => 'content' in asObject(asObject(configs)[String(source)]))
-      .map(({ source, target = `/${source}` }) => `${name}:${target}`),
-  );
 }

@@ -28,17 +28,17 @@ export interface PathChoices {
 
 /**
  * A stored choice takes precedence over `x-covey`, and that over a use that was only inferred.
- * @param volumeKeys the named volumes. `data` refers to `./data` unless it is one of them.
+ * @param keys the named volumes and the configs. `data` refers to `./data` unless it is one of them.
  */
 export function createPathChoices(
   settings: readonly PathSetting[],
   declared: readonly PathSetting[],
-  volumeKeys: readonly string[],
+  keys: readonly string[],
 ): PathChoices {
   const canonical = ({ path, ...rest }: PathSetting): PathSetting => {
     const mount = parseServiceMount(path);
     if (mount) return { path: serviceMountName(mount.service, mount.target), ...rest };
-    return { path: volumeKeys.includes(path) ? path : normalizeMountPath(path), ...rest };
+    return { path: keys.includes(path) ? path : normalizeMountPath(path), ...rest };
   };
   // A copy of a declared setting is not stored, or it would override a later edit of `x-covey`.
   const isDeclared = ({ path, use }: PathSetting) =>

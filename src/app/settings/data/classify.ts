@@ -56,6 +56,8 @@ const DATABASE_TARGET = new RegExp(
 /** Directories that programs only read. They belong to the release even while they are empty. */
 const READ_ONLY_TARGET = /^\/docker-entrypoint[^/]*(\/|$)|^\/etc\/(.*\/)?(conf(ig)?\.d|provisioning)(\/|$)/;
 
+export const isOnlyRead = (target: string): boolean => READ_ONLY_TARGET.test(target);
+
 const CONFIG_TARGET = /^\/(usr\/local\/)?etc\/|^\/usr\/share\/nginx\/html$/;
 
 /** Programs that store their state where others have only configuration. */

@@ -6,7 +6,7 @@ import { declaredSettings } from '../extension.ts';
 import type { ProjectModel, ProjectService } from '../model.ts';
 import type { SettingsQuestion, SummaryPath } from '../summary.ts';
 import { createPathChoices, type PathChoices } from './choices.ts';
-import { generatedVolumeKey, normalizeMountPath, serviceMountName } from './mount-paths.ts';
+import { configPathOf, generatedVolumeKey, normalizeMountPath, serviceMountName } from './mount-paths.ts';
 
 export type ModelMount = NonNullable<ProjectService['volumes']>[number];
 export type ModelVolume = Record<string, unknown>;
@@ -38,11 +38,12 @@ export interface DataDraft {
 export function createDataDraft(model: ProjectModel, context: SettingsContext): DataDraft {
   const { services, volumes } = structuredClone(model);
   const declared = declaredSettings(model['x-covey']);
+  const keys = [...Object.keys(volumes ?? {}), ...Object.keys(model.configs ?? {}).map(configPathOf)];
   return {
     context,
     services,
     volumes: volumes ?? {},
-    choices: createPathChoices(context.settings.paths, declared.paths, Object.keys(volumes ?? {})),
+    choices: createPathChoices(context.settings.paths, declared.paths, keys),
     profiles: [...context.settings.profiles, ...declared.profiles],
     paths: [],
     needs: new Set(),

@@ -41,6 +41,10 @@ export const mountedSuffixesOf = (format: DataFileFormat): string[] =>
 /** Returns the database of a `-wal`, `-shm` or `-journal` file, and any other path unchanged. */
 export const databaseOfCompanion = (path: string): string => path.replace(/(?<=[^/])-(wal|shm|journal)$/, '');
 
+type StoredFile = Pick<BoundPath, 'path' | 'kind' | 'mounts' | 'isActive' | 'inSource'> & {
+  format: DataFileFormat;
+};
+
 /**
  * Stores a single file in a replicated volume.
  * @param parents the mounted directories that contain the file
@@ -48,7 +52,7 @@ export const databaseOfCompanion = (path: string): string => path.replace(/(?<=[
  */
 export function storeFileInVolume(
   draft: DataDraft,
-  bound: BoundPath & { format: DataFileFormat },
+  bound: StoredFile,
   { parents, isLinked }: { parents: readonly BoundPath[]; isLinked: boolean },
 ): SummaryPath {
   const { path, format, inSource: seed } = bound;
@@ -105,7 +109,7 @@ export function storeFileInVolume(
 }
 
 /** Returns the places at which the mounts of a directory show a file in it. */
-function mountsThrough(draft: DataDraft, parent: BoundPath, file: BoundPath): ServiceMount[] {
+function mountsThrough(draft: DataDraft, parent: BoundPath, file: StoredFile): ServiceMount[] {
   return parent.mounts
     .filter(({ service }) => file.isActive || !isActiveService(draft, service))
     .map((outer) => {

@@ -34,6 +34,9 @@ export function parseServiceMount(name: string): { service: string; target: stri
   return service === undefined || target === undefined ? undefined : { service, target };
 }
 
+/** Returns the name of a Compose config in settings and summaries. */
+export const configPathOf = (key: string): string => `configs.${key}`;
+
 const MAX_SLUG_CHARS = 40;
 
 /**

@@ -8,6 +8,7 @@ import { mountedTargetsOf, protectAnonymousVolumes } from './anonymous-volumes.t
 import { protectBindMounts } from './bind-mounts.ts';
 import type { BoundPath } from './bound-paths.ts';
 import { isDataFile, runtimeDataEntries } from './classify.ts';
+import { configContentsOf, protectConfigs } from './config-volumes.ts';
 import { createDataDraft, type DataDraft, mountNamesOf, mountsOfType } from './draft.ts';
 import { isFilesystemPath, subpathOf } from './mount-paths.ts';
 import { protectNamedVolumes } from './named-volumes.ts';
@@ -22,6 +23,7 @@ export function withProtectedData(model: ProjectModel, context: SettingsContext)
   protectNamedVolumes(draft);
   const inRelease = protectBindMounts(draft);
   protectAnonymousVolumes(draft);
+  protectConfigs(draft, [...configContentsOf(model).keys()]);
   if (context.owner) restrictTenantMounts(draft);
   for (const bound of inRelease) reportDataInRelease(draft, bound);
   const { services, volumes, choices, paths, needs, questions, problems, warnings } = draft;

@@ -8,7 +8,7 @@ import type { VariableSet } from '../../../app/settings/variables.ts';
 import { referencedHostPaths } from '../../../app/tenant/policy.ts';
 import { findEscapingPaths } from '../../../docker/compose/checkout.ts';
 import { COPY_PROJECT, createIsolatedCopy } from '../../../docker/compose/isolated-copy.ts';
-import { serializeModel } from '../../../docker/compose/model.ts';
+import { serializeModel, unescapeDollars } from '../../../docker/compose/model.ts';
 import { PINNED_FILE } from '../../../docker/compose/pinned.ts';
 import {
   readPinnedModel,
@@ -22,6 +22,7 @@ import { valueDirectoryOf } from '../../../docker/compose/settings/value-files.t
 import { linkDataFiles, prepareMountedFiles } from '../../../docker/data-file-links.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { retainedImageId, retainedImageName } from '../../../docker/images/image-name.ts';
+import { updateStoredConfigs } from '../../../docker/stored-configs.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -71,6 +72,7 @@ export async function prepareCopy(
   const volumes = (await ifExists(readdir(join(workDir, 'volumes')))) ?? [];
   await linkDataFiles(releaseDir, volumePath);
   await prepareMountedFiles(releaseDir, volumePath);
+  const edited = await updateStoredConfigs(releaseDir, async () => unescapeDollars(model));
   const emptyFile = join(workDir, 'nothing');
   await writeFile(emptyFile, '');
   const paths = referencedHostPaths(model).map((path) =>
@@ -109,7 +111,7 @@ export async function prepareCopy(
   return {
     releaseDir,
     allowedHosts: allowsHosts ? allowedHostEntriesOf(model) : [],
-    warnings: copy.missing.map(source.missingPathWarning),
+    warnings: [...copy.missing.map(source.missingPathWarning), ...edited],
     redact: createValueRedactor(variables?.variables ?? [], [app, COPY_PROJECT, ...Object.keys(record.ct)]),
   };
 }

@@ -175,11 +175,6 @@ it.each([
   expect(exitCode).not.toBe(0);
 });
 
-it('warns that edits to a mounted file with a password are not stored', async () => {
-  const { stdout, stderr } = await covey(['up', 'catalog:reader', '--yes', ...(await startPeer())]);
-  expect(stdout + stderr).toContain('warning: If the app edits web:/etc/login.txt, the edit is lost');
-});
-
 describe('the upgrade of a changed template', () => {
   const WARNING =
     /warning: `(--[a-z-]+)` skips the rehearsal.*fix: .*`covey .*up catalog:one\/album --name photos`/s;

@@ -26,7 +26,7 @@ describe('a template with a database', () => {
   });
 
   it("serves the app's domain, and has its data directory in the project", () => {
-    expect([needsDomain, compose['x-covey']]).toEqual([true, { domains: ['${COVEY_DOMAIN}=web:8080'] }]);
+    expect([needsDomain, compose['x-covey'].domains]).toEqual([true, ['${COVEY_DOMAIN}=web:8080']]);
     expect(compose.services.web.environment.BASE_URL).toBe('${BASE_URL:-https://${COVEY_DOMAIN}}');
     expect(compose.services.db).toMatchObject({
       volumes: ['./files/database:/var/lib/postgresql/data'],
@@ -35,8 +35,9 @@ describe('a template with a database', () => {
   });
 
   it('mounts a file with a password as a config', () => {
-    expect(compose.configs).toEqual({ 'files-login.txt': { content: 'operator:${admin_password}' } });
-    expect(compose.services.web.configs).toEqual([
+    expect(compose.configs['files-login.txt']).toEqual({ content: 'operator:${admin_password}' });
+    expect(compose['x-covey'].data).toEqual(['configs.files-a.ini', 'configs.files-b.ini']);
+    expect(compose.services.web.configs.slice(0, 1)).toEqual([
       { source: 'files-login.txt', target: '/etc/login.txt', mode: 0o644 },
     ]);
     expect(files.map(({ path }) => path)).toEqual(['compose.yaml']);
@@ -209,18 +210,39 @@ it('turns on HTTPS in an image that has a setting for it', () => {
 });
 
 it.each([
-  ['image: postgres', '/var/lib/postgresql'],
   ['image: "docker.io/library/postgres:18-alpine@sha256:0"', '/var/lib/postgresql'],
   ['image: "pgvector/pgvector:0.8.1-pg18"', '/var/lib/postgresql'],
   ['image: "postgres:17"', '/var/lib/postgresql/data'],
   ['image: "postgres:9.6"', '/var/lib/postgresql/data'],
   ['image: "pgvector/pgvector:0.8.1-pg17"', '/var/lib/postgresql/data'],
   ['image: other/postgres', '/var/lib/postgresql/data'],
-  ['image: postgres, environment: [PGDATA=/var/lib/postgresql/data]', '/var/lib/postgresql/data'],
+  ['image: "postgres:18", environment: [PGDATA=/var/lib/postgresql/data]', '/var/lib/postgresql/data'],
 ])('mounts the database of `%s` at %s', (service, target) => {
   expect(serviceOf(`${service}, volumes: ["db:/var/lib/postgresql/data:rw"]`).volumes).toEqual([
     `db:${target}:rw`,
   ]);
+});
+
+it.each(['postgres', 'postgres:latest', 'postgres:alpine', 'postgis/postgis'])(
+  'keeps the mount of %s, which may be any version, and sets PGDATA to it',
+  (image) => {
+    const volumes = ['db:/var/lib/postgresql/data'];
+    expect(serviceOf(`image: "${image}", environment: [TZ=UTC], volumes: ["${volumes}"]`)).toMatchObject({
+      volumes,
+      environment: { TZ: 'UTC', PGDATA: '/var/lib/postgresql/data' },
+    });
+  },
+);
+
+it.each([
+  ['volumes: ["db:/var/lib/postgresql"]', undefined],
+  ['volumes: ["db:/var/lib/postgresql/data", "home:/var/lib/postgresql"]', undefined],
+  [
+    'volumes: ["db:/var/lib/postgresql/data"], environment: [PGDATA=/var/lib/postgresql/data/a]',
+    '/var/lib/postgresql/data/a',
+  ],
+])('does not change PGDATA of postgres:latest with `%s`', (service, directory) => {
+  expect(serviceOf(`image: postgres, ${service}`).environment?.PGDATA).toBe(directory);
 });
 
 it("accepts the TOML that only Dokploy's parser reads", () => {
