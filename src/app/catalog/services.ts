@@ -22,20 +22,25 @@ export function joinDefaultNetwork(service: JsonObject): void {
 
 /** The official image, and the images that add an extension to it. */
 const POSTGRES_IMAGE = /^(postgres|postgis\/postgis|pgvector\/pgvector)$/;
-const NEWEST_TAG = /^(latest|alpine[\d.]*|bookworm|trixie)$/;
 
-/** From version 18 on, PostgreSQL's image refuses to start with a mount at its former data directory. */
+/**
+ * From version 18 on, PostgreSQL's image refuses to start with a mount at its former data directory.
+ * A tag without a version may be older on a node, or may have been when the app was installed. It keeps
+ * its mount, and `PGDATA` points every version to it. For a known version the mount moves instead, because
+ * early images of 18 have a link at that path, and covey's conversion leaves their data in a subdirectory.
+ */
 export function repairPostgresMount(service: JsonObject): void {
   const { repository, tag } = imageOf(service);
-  const [, major] = /^(?:(?:[\d.]+-)?pg)?(\d+)/.exec(tag) ?? [];
-  const isVersioned =
-    major === undefined ? NEWEST_TAG.test(tag) : postgresDirectoryOf(major) !== CLASSIC_DIRECTORY;
-  if (!POSTGRES_IMAGE.test(repository) || !isVersioned || 'PGDATA' in environmentOf(service)) return;
+  const environment = environmentOf(service);
+  if (!POSTGRES_IMAGE.test(repository) || 'PGDATA' in environment) return;
   const mounts = itemsOf(service.volumes);
   const isAt = (path: string) => (item: unknown) => parseMount(item).target.replace(/\/$/, '') === path;
   const index = mounts.findIndex(isAt(CLASSIC_DIRECTORY));
   if (index === -1 || mounts.some(isAt(POSTGRES_HOME))) return;
-  service.volumes = mounts.with(index, withMountTarget(mounts[index], POSTGRES_HOME));
+  const [, major] = /^(?:(?:[\d.]+-)?pg)?(\d+)/.exec(tag) ?? [];
+  if (major === undefined) service.environment = { ...environment, PGDATA: CLASSIC_DIRECTORY };
+  else if (postgresDirectoryOf(major) !== CLASSIC_DIRECTORY)
+    service.volumes = mounts.with(index, withMountTarget(mounts[index], POSTGRES_HOME));
 }
 
 function withMountTarget(item: unknown, target: string): unknown {
