@@ -25,6 +25,7 @@ import { parseCheckUrls } from './checks.ts';
 import { type ComposeConfig, composeSchema, containerName, serviceReplicas, volumeName } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
 import { parseCronJobs } from './cron.ts';
+import { changedDatabaseWarnings } from './database-variables.ts';
 import { parseFollowOptions } from './following.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
 import { neededPathsOf } from './needed-paths.ts';
@@ -35,10 +36,6 @@ import { routesOf } from './service-routes.ts';
 import { findStartFirstSwap, unchangedServices } from './start-first.ts';
 import { takeoverOf } from './takeover.ts';
 import { describeVolumeOptions } from './volume-options.ts';
-
-/** The variables that the usual database images apply only while they create their data. */
-const INITIAL_CREDENTIAL =
-  /^(?:(?:POSTGRES|MYSQL|MARIADB)_(?:USER|PASSWORD|ROOT_PASSWORD)|MONGO_INITDB_ROOT_(?:USERNAME|PASSWORD))$/;
 
 /** Returns the warning for a fault that is tolerated only because the commit has already run. */
 export const noLongerAllowedWarning = (fault: string): Problem =>
@@ -55,6 +52,8 @@ export interface ReleaseSource {
   commit: string;
   /** The same for the release that runs on the node. Absent if none runs or it was not read. */
   before?: unknown;
+  /** Removes the values of that release's variables from a text. If absent, no warning quotes its model. */
+  redactBefore?: ((text: string) => string) | undefined;
   /** The checkout directory. If absent, no mounted path is treated as part of the release. */
   releaseDir?: string;
   /** The mounted paths that are regular files. */
@@ -154,7 +153,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
       files,
     }),
     ...swarmKeyWarnings(source.config),
-    ...(summary && !isOld ? changedCredentialWarnings(config, before) : []),
+    ...(summary && !isOld ? changedDatabaseWarnings(config, summary, source) : []),
     ...(summary && !isOld ? newDifferenceWarnings(summary, summaryOf(before)) : []),
   ];
   if (problems.length > 0) return { problems, warnings };
@@ -295,26 +294,4 @@ export function caddyfilesInV2(config: unknown): { service: string; caddyfile: s
       return caddyfile === undefined ? [] : [{ service, caddyfile }];
     }),
   );
-}
-
-/**
- * Warns about each service with data whose database credentials differ from the running release's.
- * The database keeps the earlier ones, so its clients could no longer log in.
- * @param before the model of the running release, or undefined if it is unknown
- */
-function changedCredentialWarnings(config: ComposeConfig, before: unknown): Problem[] {
-  const running = composeSchema.safeParse(before).data?.services ?? {};
-  return Object.entries(config.services).flatMap(([service, { environment }]) => {
-    const { environment: earlier, volumes } = running[service] ?? {};
-    if (!volumes?.some(({ type }) => type === 'volume')) return [];
-    const changed = Object.keys(earlier ?? {}).filter(
-      (name) => INITIAL_CREDENTIAL.test(name) && environment?.[name] && environment[name] !== earlier?.[name],
-    );
-    if (changed.length === 0) return [];
-    return createWarning('variables-differ', {
-      subject: service,
-      message: `This release changes ${changed.join(', ')} of service ${service}. An existing database ignores that and keeps its users and passwords, so clients with the new values cannot log in.`,
-      fix: `Make the same change in the database, for example with \`covey exec APP ${service} -- sh\` and \`ALTER USER\`, or deploy the earlier values again.`,
-    });
-  });
 }

@@ -111,6 +111,8 @@ export const appSummarySchema = z.object({
   usedVariables: listOf(z.string()),
   /** The variables that are set by name, and that reach no service, each as `[SERVICE:]NAME`. */
   unusedVariables: listOf(z.string()),
+  /** The variable that is the complete value of a service's `POSTGRES_DB`, or of a similar `name`. */
+  databaseVariables: listOf(z.object({ service: z.string(), name: z.string(), variable: z.string() })),
   questions: listOf(questionSchema),
   /** The variables that have no value and no default. */
   missingVariables: listOf(z.string()),

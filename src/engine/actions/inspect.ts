@@ -2,7 +2,11 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { limitsSchema, type TenantLimits } from '../../access/people.ts';
 import { engineRequirements } from '../../app/definition/compose-keys.ts';
-import { describeRelease, noLongerAllowedWarning } from '../../app/definition/describe.ts';
+import {
+  describeRelease,
+  noLongerAllowedWarning,
+  type ReleaseSource,
+} from '../../app/definition/describe.ts';
 import { foreignUpstreams } from '../../app/definition/preview-upstreams.ts';
 import { mountedPaths } from '../../app/outside-resources.ts';
 import type { Release } from '../../app/release.ts';
@@ -77,13 +81,13 @@ export const inspectStep = defineNodeStep({
     const serviceJson = await readServiceJson(folder);
     if (serviceJson !== undefined) assertServiceJson(serviceJson, { isOld });
     const onWarning = (warning: Problem) => void warnings.push(warning);
-    const [config, previousConfig] = await Promise.all([
+    const [config, previous] = await Promise.all([
       compose.config(folder, project, { signal, onWarning }),
-      before === undefined ? undefined : readPreviousConfig(compose, before, project, signal),
+      before === undefined ? undefined : readPreviousRelease(compose, before, project, signal),
     ]);
     const release = describeRelease({
       config,
-      before: previousConfig,
+      ...previous,
       project,
       commit,
       releaseDir: folder,
@@ -178,17 +182,21 @@ async function checkTenantPolicy(
 }
 
 /**
- * Returns the running release's compose model, or undefined if it can no longer be read. The
- * changes are then unknown.
+ * Returns the running release's compose model and its redactor, or undefined if it can no longer be
+ * read. The changes are then unknown.
  */
-async function readPreviousConfig(
+async function readPreviousRelease(
   compose: Compose,
   releaseDir: string,
   project: string,
   signal: AbortSignal,
-): Promise<unknown> {
+): Promise<Pick<ReleaseSource, 'before' | 'redactBefore'> | undefined> {
   try {
-    return await compose.config(releaseDir, project, { signal });
+    const [before, redactBefore] = await Promise.all([
+      compose.config(releaseDir, project, { signal }),
+      compose.redactor(releaseDir, project, { signal }),
+    ]);
+    return { before, redactBefore };
   } catch {
     signal.throwIfAborted();
     return undefined; // The new release can be deployed without the comparison.

@@ -287,6 +287,7 @@ function withFindings(model: ProjectModel, findings: readonly LoadFindings[]): P
     missingVariables: escaped('missingVariables'),
     usedVariables: escaped('usedVariables'),
     unusedVariables: escaped('unusedVariables'),
+    databaseVariables: escaped('databaseVariables'),
   };
   return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, differences, ...variables } };
 }

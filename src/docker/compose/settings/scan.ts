@@ -1,5 +1,10 @@
 import { posix } from 'node:path';
-import { interpolateText, referencedNames, type VariableUse } from '../../../app/definition/interpolation.ts';
+import {
+  interpolateText,
+  referencedNames,
+  splitReferences,
+  type VariableUse,
+} from '../../../app/definition/interpolation.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import { parseYamlNodes, type YamlNode, yamlPairsOf } from '../../../app/tenant/yaml-nodes.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
@@ -58,8 +63,11 @@ export interface ProjectScan {
   /** The project's `.env` comes first. The files of a service are in their declared order. */
   envFiles: EnvFileUse[];
   uses: LocatedVariableUse[];
-  /** The variables that the files refer to, including those that a default replaces. */
-  references: Pick<LocatedVariableUse, 'name' | 'keys'>[];
+  /**
+   * The variables that the files refer to, including those that a default replaces.
+   * `isEntireValue`: setting the variable replaces the entire value at `keys`.
+   */
+  references: (Pick<LocatedVariableUse, 'name' | 'keys'> & { isEntireValue: boolean })[];
   /** The values in the compose files that no variable contributes to. */
   literals: Set<string>;
 }
@@ -127,7 +135,9 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
     const [, name, assigned = text] = /^([^=\s]+)=(.*)$/s.exec(text) ?? [];
     const located = name === undefined || keys.length !== 3 ? keys : [...keys, name];
     for (const use of uses) scan.uses.push({ ...use, file: scope.file, keys: located });
-    for (const each of referencedNames(node.text)) scan.references.push({ name: each, keys: located });
+    const entire = soleVariableOf(located === keys ? node.text : node.text.slice(node.text.indexOf('=') + 1));
+    for (const each of referencedNames(node.text))
+      scan.references.push({ name: each, keys: located, isEntireValue: each === entire });
     if (uses.length === 0) for (const each of [text, assigned, ...text.split(/\s+/)]) scan.literals.add(each);
   }
 
@@ -218,6 +228,14 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
   const fromDotEnv = (values.get('COMPOSE_PROFILES') ?? '').split(',').map((name) => name.trim());
   const choices = [settings.profiles, scan.profiles, fromDotEnv.filter((name) => name !== '')];
   return { ...scan, profiles: choices.find((names) => names.length > 0) ?? [] };
+}
+
+/** Returns NAME for a text such as `${NAME:-default}`, and undefined if the text has more. */
+function soleVariableOf(text: string): string | undefined {
+  const [part, ...others] = splitReferences(text);
+  return typeof part === 'object' && others.length === 0 && !part.operator.endsWith('+')
+    ? part.name
+    : undefined;
 }
 
 async function readDocuments(

@@ -1,10 +1,11 @@
 import { posix } from 'node:path';
+import { INITIAL_DATABASE_VARIABLE } from '../../../app/definition/database-variables.ts';
 import { NODE_VARIABLES } from '../../../app/definition/interpolation.ts';
 import { DOMAIN_VARIABLE } from '../../../app/settings/domain.ts';
 import type { ProjectModel } from '../../../app/settings/model.ts';
-import { splitVariableName } from '../../../app/settings/service-variables.ts';
+import { joinVariableName, splitVariableName } from '../../../app/settings/service-variables.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
-import type { SummaryDifference } from '../../../app/settings/summary.ts';
+import type { AppSummary, SummaryDifference } from '../../../app/settings/summary.ts';
 import { type AppVariable, PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import { pathExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -18,6 +19,7 @@ export interface LoadFindings {
   missingVariables?: string[];
   usedVariables?: string[];
   unusedVariables?: string[];
+  databaseVariables?: AppSummary['databaseVariables'];
   differences?: SummaryDifference[];
 }
 
@@ -127,6 +129,7 @@ export function variableFindings(
   const builtIn = [...NODE_VARIABLES, 'COMPOSE_PROJECT_NAME', DOMAIN_VARIABLE];
   return {
     usedVariables: namesOf([...references, ...valueless]).filter((name) => !builtIn.includes(name)),
+    databaseVariables: databaseVariablesOf(references, variables),
     missingVariables: namesOf(missing),
     problems: [
       ...missingVariableProblems(
@@ -148,6 +151,19 @@ export function variableFindings(
       }),
     ),
   };
+}
+
+function databaseVariablesOf(
+  references: ProjectScan['references'],
+  variables: readonly AppVariable[],
+): AppSummary['databaseVariables'] {
+  return references.flatMap(
+    ({ name: variable, keys: [section, service = '', key, name = ''], isEntireValue }) => {
+      if (section !== 'services' || key !== 'environment' || !INITIAL_DATABASE_VARIABLE.test(name)) return [];
+      const isOverridden = variables.some((each) => each.name === joinVariableName({ service, name }));
+      return isEntireValue && !isOverridden ? [{ service, name, variable }] : [];
+    },
+  );
 }
 
 /** Whether the model has the part of the file that uses a variable. Inactive profiles are absent. */

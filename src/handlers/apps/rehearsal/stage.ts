@@ -60,6 +60,9 @@ export async function stageRelease(
   }
   for (const warning of plan.warnings.filter((each) => hasReason(each, 'database-conversion')))
     operation.emit(warningProgress(operation.app, { ...warning, fix: '' }));
+  // These explain why the rehearsal is about to fail.
+  for (const warning of plan.warnings.filter((each) => hasReason(each, 'variables-differ')))
+    operation.emit(warningProgress(operation.app, warning));
   const conversion = plan.steps.map(({ action }) => action).find((action) => action.kind === 'convert');
   return {
     images,

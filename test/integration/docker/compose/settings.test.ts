@@ -85,6 +85,25 @@ describe('the env files of a local project', () => {
   });
 });
 
+it('finds the variables that replace the name, the user or the password of a database', async () => {
+  await write(
+    'compose.yml',
+    `services:
+  list:
+    image: x
+    environment: ["POSTGRES_DB=\${NAME:-\${INNER:-a=b}}", "POSTGRES_USER=\${PART:-a}_user", "TZ=\${TZ:-UTC}"]
+  map:
+    image: x
+    environment: { MYSQL_DATABASE: "\${OTHER:-a=b}", MYSQL_USER: "\${OVERRIDDEN:-a}" }
+`,
+  );
+  const variables = [{ name: 'map:MYSQL_USER', value: 'own', file: '' }];
+  expect((await loadLocally({}, { variables })).summary?.databaseVariables).toEqual([
+    { service: 'list', name: 'POSTGRES_DB', variable: 'NAME' },
+    { service: 'map', name: 'MYSQL_DATABASE', variable: 'OTHER' },
+  ]);
+});
+
 describe('a variable that is set by name', () => {
   const unusedOf = async (names: string[], more: AppVariable[] = [], fields = {}) => {
     const variables = [...names.map((name) => ({ name, value: 'a $ b', file: '' })), ...more];

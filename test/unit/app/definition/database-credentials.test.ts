@@ -11,10 +11,17 @@ const modelOf = (environment: Environment, volumes = data) => ({
   [SUMMARY_KEY]: appSummarySchema.parse({}),
 });
 
+/** Returns a model in which the variable `CHOSEN` sets `name`. */
+const modelWithVariable = (name: string, value: string) => ({
+  ...modelOf({ [name]: value }),
+  [SUMMARY_KEY]: appSummarySchema.parse({ databaseVariables: [{ service: 'db', name, variable: 'CHOSEN' }] }),
+});
+
 function warningsOf(before: unknown, config: unknown, isOld = false) {
   const source = {
     config,
     before,
+    redactBefore: (text: string) => text.replace('stored', 'hidden'),
     isOld,
     project: 'shop',
     commit: '',
@@ -48,4 +55,38 @@ it.each<[string, unknown, unknown, boolean?]>([
   ['an app without settings', first, { ...second, [SUMMARY_KEY]: undefined }],
 ])('does not warn for %s', (_, before, config, isOld) => {
   expect(warningsOf(before, config, isOld)).toEqual([]);
+});
+
+it.each([
+  ['POSTGRES_DB', 'old-db', '`--env CHOSEN=old-db`'],
+  ['MYSQL_DATABASE', 'old db', "`--env 'CHOSEN=old db'`"],
+  ['POSTGRES_USER', 'stored', '`--env CHOSEN=EARLIER_VALUE`'],
+  ['POSTGRES_PASSWORD', 'default', '`--env CHOSEN=EARLIER_VALUE`'],
+  ['POSTGRES_DB', '', 'Deploy the earlier values again.'],
+])('suggests how to keep %s=%s, and quotes no password or stored value', (name, value, fix) => {
+  expect(warningsOf(modelOf({ [name]: value }), modelWithVariable(name, 'new'))).toMatchObject([
+    { fix: expect.stringContaining(fix) },
+  ]);
+});
+
+it('warns about the server, but not about a client that has the same variable', () => {
+  const projectOf = (server: string, client: string) => ({
+    ...modelOf({}),
+    services: {
+      db: { image: 'postgres:17', environment: { POSTGRES_DB: server }, volumes: data },
+      web: { image: 'shop:postgres', environment: { POSTGRES_DB: client }, volumes: data },
+    },
+  });
+  expect(warningsOf(projectOf('a', 'a'), projectOf('b', 'b'))).toMatchObject([{ subject: 'db' }]);
+  expect(warningsOf(projectOf('a', 'b'), projectOf('a', 'a'))).toEqual([]);
+});
+
+it('warns about a new PGDATA only if the data was converted to the layout of PostgreSQL 18', () => {
+  const classic = { type: 'volume', source: 'data', target: '/var/lib/postgresql/data' };
+  const home = { ...classic, target: '/var/lib/postgresql' };
+  const next = modelOf({ PGDATA: classic.target }, [classic]);
+  expect(warningsOf(modelOf({}, [classic]), next)).toEqual([]);
+  expect(warningsOf(modelOf({}, [classic, home]), next)).toMatchObject([
+    { fix: expect.stringContaining('--env db:PGDATA=/var/lib/postgresql/data/MAJOR/docker') },
+  ]);
 });

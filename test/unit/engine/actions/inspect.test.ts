@@ -60,7 +60,8 @@ describe('comparing a release with the running one', () => {
       if (services instanceof CoveyError) throw services;
       return { services };
     };
-    const deps = { compose: { config }, engine: { loggingDriver: async () => 'local' }, driver: 'ours' };
+    const compose = { config, redactor: async () => (text: string) => text };
+    const deps = { compose, engine: { loggingDriver: async () => 'local' }, driver: 'ours' };
     const actions = actionsWith(deps as unknown as StepFakes);
     const inspect = {
       kind: 'inspect',
