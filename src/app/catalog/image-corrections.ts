@@ -1,7 +1,7 @@
 // Corrections for images that their templates configure wrongly, or for plain HTTP.
 import type { JsonObject } from '../../lib/json.ts';
 import { referencedNames } from '../definition/interpolation.ts';
-import { environmentOf, itemsOf, parseMount } from './compose-document.ts';
+import { environmentOf, isVolumeName, itemsOf, parseMount } from './compose-document.ts';
 import { defaultOf, MAIN_HOST, overridable, referenceTo } from './expressions.ts';
 import { repositoryOf } from './services.ts';
 import type { GeneratedVariable } from './template.ts';
@@ -41,6 +41,17 @@ const volumeAt =
     });
     if (others.some((item) => `${parseMount(item).target}/`.startsWith(`${target}/`))) return;
     service.volumes = [...others, `${volume}:${target}`];
+  };
+
+/** Mounts a volume at `target` writable, because `covey cp` could not fill it otherwise. */
+const writableVolumeAt =
+  (target: string): Correction =>
+  (service) => {
+    service.volumes = itemsOf(service.volumes).map((item) => {
+      const mount = parseMount(item);
+      const isLocked = mount.target === target && mount.isReadOnly && isVolumeName(mount.source);
+      return isLocked ? `${mount.source}:${target}` : item;
+    });
   };
 
 const BUGSINK_PASSWORD: GeneratedVariable = {
@@ -93,7 +104,7 @@ const CORRECTIONS = new Map<string, Correction[]>([
   ['bonfirenetworks/bonfire', [defaults({ PUBLIC_PORT: '443' })]],
   ['bugsink/bugsink', [defaults({ BEHIND_HTTPS_PROXY: 'true' }), useEmailForBugsinkAdmin]],
   ['chevereto/chevereto', [defaults({ CHEVERETO_HTTPS: '1' })]],
-  ['deluan/navidrome', [volumeAt('navidrome-music', '/music')]],
+  ['deluan/navidrome', [volumeAt('navidrome-music', '/music'), writableVolumeAt('/music')]],
   // Version 3 reads the first name, and version 4 the second.
   ['diced/zipline', [defaults({ CORE_RETURN_HTTPS: 'true', CORE_RETURN_HTTPS_URLS: 'true' })]],
   ['lissy93/dashy', [volumeAt('dashy-user-data', '/app/user-data', '/app/public/conf.yml')]],

@@ -114,6 +114,11 @@ describe('a directory that an image needs in a volume', () => {
     ]);
   });
 
+  it("makes only Navidrome's volume for music writable", () => {
+    const { compose } = fromDokploy('image: deluan/navidrome, volumes: ["songs:/music:ro", "art:/art:ro"]');
+    expect(compose.services.web.volumes).toEqual(['songs:/music', 'art:/art:ro']);
+  });
+
   it('does not replace a mount with content', () => {
     const { compose } = fromDokploy(
       'image: deluan/navidrome, volumes: ["../files/music:/music:ro"]',
