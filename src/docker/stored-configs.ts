@@ -49,7 +49,7 @@ export async function updateStoredConfigs(
       createWarning('config-edited', {
         subject: dataFile.path,
         message: `${dataFile.mounts.join(', ')} was edited, so it does not get its new content, such as a changed domain or password.`,
-        fix: `The container has the new content in ${posix.join(UNEDITED_CONFIGS_TARGET, key)}. Use \`covey cp\` to apply what you need from it, and restart the app.`,
+        fix: `The container has the new content in ${posix.join(UNEDITED_CONFIGS_TARGET, key)}. Copy what you need from it into the edited file, and restart the app.`,
       }),
     );
   }

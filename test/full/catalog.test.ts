@@ -161,10 +161,10 @@ it('installs a template from the gallery with only a domain, which is private un
 });
 
 it("keeps the app's edit to a mounted file that has a variable", async () => {
-  expect(await mountedFiles()).toBe(`host=${HOST}url=https://${HOST}`);
+  expect(await mountedFiles()).toBe(`host=${HOST}url=https://${password}@${HOST}`);
   await covey('exec', APP, 'web', '--', 'sh', '-c', 'printf " edited " >> /etc/a.ini');
   await covey('move', APP, '--to', (await record(APP))?.slave ?? '', '--yes');
-  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${HOST}`);
+  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${password}@${HOST}`);
 });
 
 it('gives a service variables that its template does not have, in the CLI and in the web UI', async () => {
@@ -234,14 +234,14 @@ it('passes a new domain to the template, and to the mounted files that are not e
   await covey('domain', 'add', APP, host, '--yes');
   const { all } = await laptop.attempt('', ['domain', 'remove', APP, HOST, '--yes']);
   expect(all).toMatch(/web:\/etc\/a.ini was edited.*\/.covey\/configs\/files-a.ini/s);
-  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${host}`);
+  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${password}@${host}`);
   expect(await covey('exec', APP, 'web', '--', 'cat', '/.covey/configs/files-a.ini')).toBe(`host=${host}`);
-  // The new domain is written before the start, so the undo has to restore the previous one.
-  const failing = ['--env', 'COVEY_DOMAIN=other', '--env', 'web:DATABASE_URL=none'];
+  // The new password is written before the start, so the undo has to restore the previous one.
+  const failing = ['--env', 'admin_password=other', '--env', 'web:DATABASE_URL=none'];
   const failed = await laptop.attempt('', ['up', 'catalog:reader', '--yes', '--no-rehearse', ...failing]);
-  expect(failed.all).toMatch(/a.ini was edited|undone/);
+  expect(failed.all).toMatch(/reader-web-\d/);
   expect(failed.exitCode).not.toBe(0);
-  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${host}`);
+  expect(await mountedFiles()).toBe(`host=${HOST} edited url=https://${password}@${host}`);
   expect(await variable('BASE_URL')).toBe(`https://${host}`);
   await expectLogin(host);
 });

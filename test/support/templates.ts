@@ -85,7 +85,7 @@ content = "host=\${main_domain}"
 
 [[config.mounts]]
 filePath = "b.ini"
-content = "url=https://\${main_domain}"
+content = "url=https://\${admin_password}@\${main_domain}"
 `,
   });
 
