@@ -117,6 +117,7 @@ const browserSafe = [
   'lib/input-rules',
   'lib/output-block',
   'lib/shell-quote',
+  'lib/site-hosts',
 ].map((name) => `^src/${name}[.]ts$`);
 
 const importsDownwards = (name, from, allowed) => ({
@@ -219,9 +220,9 @@ const forbidden = [
   },
   {
     name: 'bench-imports-no-tests',
-    comment: 'A benchmark may use test/support to start real programs.',
+    comment: 'A benchmark may use test/support to start real programs, and the images of the real apps.',
     from: { path: '^bench/' },
-    to: { path: '^test/', pathNot: '^test/support/' },
+    to: { path: '^test/', pathNot: '^test/(support/|real-apps/images[.]ts$)' },
   },
   {
     name: 'src-imports-only-declared-packages',
