@@ -6,7 +6,8 @@
 use strict;
 
 my ($SYNC, $TREE_SEARCH_V2, $INO_LOOKUP) = (0x9408, 0xc0709411, 0xd0009412);
-my ($WAIT_SYNC, $FS_INFO) = (0x40089416, 0x8400941f);
+my ($START_SYNC, $WAIT_SYNC, $FS_INFO) = (0x80089418, 0x40089416, 0x8400941f);
+my ($SUBVOL_CREATE, $SNAP_DESTROY) = (0x5000940e, 0x5000940f);
 my ($SNAP_CREATE_V2, $SUBVOL_RDONLY) = (0x50009417, 2);
 my $RENAME_EXCHANGE = 2;
 my ($GETFLAGS, $NOCOW) = (0x80086601, 0x00800000);
@@ -103,6 +104,19 @@ my %operations = (
     my $from = open_directory $source;
     my $args = pack 'q x8 Q x32 Z4040', fileno $from, $readonly ? $SUBVOL_RDONLY : 0, pack 'H*', $name;
     ioctl $handle, $SNAP_CREATE_V2, $args or fail;
+    return;
+  },
+  # Requests a snapshot whose name is too long, so that nothing is created.
+  flush => sub {
+    my $args = pack 'q x8 Q x32 Z4040', fileno $_[0], $SUBVOL_RDONLY, 'x' x 256;
+    ioctl $_[0], $SNAP_CREATE_V2, $args or $!{ENAMETOOLONG} or fail;
+    return;
+  },
+  create => sub { ioctl $_[0], $SUBVOL_CREATE, my $args = pack 'x8 Z4088', pack 'H*', $_[1] or fail; return },
+  delete => sub { ioctl $_[0], $SNAP_DESTROY, my $args = pack 'x8 Z4088', pack 'H*', $_[1] or fail; return },
+  commit => sub {
+    my $transaction = pack 'x8';
+    ioctl $_[0], $START_SYNC, $transaction and ioctl $_[0], $WAIT_SYNC, $transaction or fail;
     return;
   },
   exchange => sub {

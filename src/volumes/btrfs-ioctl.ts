@@ -1,6 +1,6 @@
 // `btrfs subvolume show` and `list` read every subvolume of the file system, even to describe one.
 // The kernel can look up a single one, but only through ioctls, which btrfs-ioctl.pl makes. It also
-// creates snapshots, because starting `btrfs` for each volume would prolong an app's freeze.
+// creates and deletes snapshots, because starting `btrfs` would block the peer and prolong an app's freeze.
 import { constants } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -43,6 +43,13 @@ interface IoctlResults {
   nocow: boolean;
   /** Creates a snapshot in the directory. Takes its name, the source's path, and 1 for read-only. */
   snapshot: never;
+  /** Writes out the cached data of the subvolume. See flush.ts. */
+  flush: never;
+  /** These create or delete the subvolume with the given name in the directory. */
+  create: never;
+  delete: never;
+  /** Commits the running transaction, without writing out cached data. */
+  commit: never;
   /** Swaps an entry of the directory with a path. Takes the number of `renameat2`, the name and the path. */
   exchange: never;
   sync: never;
@@ -63,6 +70,10 @@ const changes = createCoprocessPool('perl', [PROGRAM]);
 const probes = createCoprocess('perl', [PROGRAM], LONGEST_TIMER_MS);
 const CHANGE_LABELS: Partial<Record<keyof IoctlResults, string>> = {
   snapshot: 'Creating a snapshot in',
+  flush: 'Flushing',
+  create: 'Creating a subvolume in',
+  delete: 'Deleting a subvolume in',
+  commit: 'Committing the file system of',
   exchange: 'Replacing a subvolume in',
   sync: 'Syncing',
 };

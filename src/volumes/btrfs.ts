@@ -31,7 +31,7 @@ const RENAMEAT2_SYSCALLS: Partial<Record<NodeJS.Architecture, number>> = {
 
 /** Creates an empty, writable subvolume. Errors: `failed` if `target` exists. */
 export async function createSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
-  await btrfs(['subvolume', 'create', target], options);
+  await changeEntry('create', target, options);
 }
 
 /**
@@ -40,7 +40,17 @@ export async function createSubvolume(target: string, options: BtrfsOptions = {}
  */
 export async function deleteSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
   if (await hasNestedSubvolumes(target, options)) await deleteNested(target, options);
-  await btrfs(['subvolume', 'delete', target], options);
+  await changeEntry('delete', target, options);
+}
+
+async function changeEntry(
+  operation: 'create' | 'delete',
+  target: string,
+  { signal }: BtrfsOptions,
+): Promise<void> {
+  if (signal?.aborted) throw abortError(signal, `The change of ${target}`);
+  // An abort cannot stop the kernel, so this waits for the outcome.
+  await btrfsIoctl(operation, path.dirname(target), [path.basename(target)], undefined);
 }
 
 export async function hasNestedSubvolumes(target: string, options: BtrfsOptions = {}): Promise<boolean> {
@@ -187,6 +197,11 @@ export async function setSubvolumeReadonly(
 /** Commits all pending writes of the file system that contains `directory`. */
 export async function syncFilesystem(directory: string, options: BtrfsOptions = {}): Promise<void> {
   await btrfsIoctl('sync', directory, [], options.signal);
+}
+
+/** Commits the metadata of the file system that contains `directory`. Data in the page cache stays there. */
+export async function commitTransaction(directory: string, options: BtrfsOptions = {}): Promise<void> {
+  await btrfsIoctl('commit', directory, [], options.signal);
 }
 
 /** Errors: `refused`, with a hint, if `directory` is not on a BTRFS file system. */

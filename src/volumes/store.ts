@@ -110,9 +110,7 @@ export interface VolumeStore {
     directory: string,
     options: BtrfsOptions & { label: string; copyOnWrite?: boolean },
   ): Promise<string | null>;
-  /**
-   * Makes the kernel write out the cached data of all volumes, which shortens the next snapshot.
-   */
+  /** Makes the kernel write out the cached data of all volumes. */
   flush(options?: BtrfsOptions): Promise<void>;
   /**
    * Returns the snapshots of one or all volumes, oldest first. `parts` is meant for transfers. The

@@ -3,12 +3,14 @@ import { dirname } from 'node:path';
 import { ignoreCode } from '../lib/errors.ts';
 import {
   type BtrfsOptions,
+  commitTransaction,
   hasChangesAfter,
   type Subvolume,
   showSubvolume,
   subvolumesIn,
   syncFilesystem,
 } from './btrfs.ts';
+import { flushSubvolume } from './flush.ts';
 import { lastVolumeStateOf, newestSnapshotOf, REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
 
@@ -16,13 +18,13 @@ import type { VolumeStore } from './store.ts';
  * Whether the live volume is unchanged since `snapshot` was created from it. True is certain, but
  * false is not: a read may change an access time, another snapshot may advance the generation, and
  * a restored volume is always treated as changed. Errors: `not-found`.
- * @param options `sync` replaces the sync of the store. The result is valid for the time of its sync.
+ * @param options `commit` replaces the commit of the store. The result is valid for the time of its commit.
  */
 export async function isVolumeUnchangedSince(
   store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshotPath'>,
   volume: string,
   snapshot: string,
-  options: BtrfsOptions & { sync?: () => Promise<void> } = {},
+  options: BtrfsOptions & { commit?: () => Promise<void> } = {},
 ): Promise<boolean> {
   const live = () => showSubvolume(store.volumePath(volume), options);
   const before = await live();
@@ -30,10 +32,13 @@ export async function isVolumeUnchangedSince(
   if (snapshotInfo === null) return false;
   const matches = (state: Subvolume) => isStateOf(snapshotInfo, state) && hasStateOf(snapshotInfo, state);
   if (!matches(before)) return false;
-  // This spares a busy volume the sync.
-  if (await hasChangesAfter(before.path, snapshotInfo.createdAtGeneration, options)) return false;
-  // A write that is only in the page cache has not advanced the generation yet.
-  await (options.sync?.() ?? syncFilesystem(store.root, options));
+  const hasChanges = () => hasChangesAfter(before.path, snapshotInfo.createdAtGeneration, options);
+  // This spares a busy volume the flush.
+  if (await hasChanges()) return false;
+  await flushSubvolume(store.root, before.path, options);
+  if (await hasChanges()) return false;
+  // A changed mode or time reaches the volume's tree only with a commit.
+  await (options.commit?.() ?? commitTransaction(store.root, options));
   return matches(await live());
 }
 

@@ -7,10 +7,13 @@ import { runCommand } from '../../../src/lib/command.ts';
 import {
   createSubvolume,
   deleteSubvolume,
+  hasChangesAfter,
   setSubvolumeReadonly,
+  showSubvolume,
   snapshotSubvolume,
   syncFilesystem,
 } from '../../../src/volumes/btrfs.ts';
+import { flushSubvolume } from '../../../src/volumes/flush.ts';
 import { lastVolumeStateOf } from '../../../src/volumes/snapshot-name.ts';
 import {
   findUnchangedVolumes,
@@ -46,6 +49,17 @@ async function createWithSnapshot(copyOnWrite = true): Promise<string> {
   await writeFile(file(), 'x'.repeat(64 * 1024));
   return store.snapshot('db');
 }
+
+it('compares a volume without writing out the cached data of another one', async () => {
+  const snapshot = await createWithSnapshot();
+  await store.create('other');
+  await writeFile(path.join(store.volumePath('other'), 'row'), 'y'.repeat(64 * 1024));
+  expect(await unchanged(snapshot)).toBe(true);
+  const { generation } = await showSubvolume(store.volumePath('other'));
+  expect(await hasChangesAfter(store.volumePath('other'), generation)).toBe(false);
+  await flushSubvolume(store.root, store.volumePath('other'));
+  expect(await hasChangesAfter(store.volumePath('other'), generation)).toBe(true);
+});
 
 describe('a volume is unchanged', () => {
   it('right after its snapshot, and after changes to other volumes', async () => {

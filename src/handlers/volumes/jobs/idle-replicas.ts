@@ -1,7 +1,7 @@
 import type { NodeGossip } from '../../../cluster/node-gossip.ts';
 import { HOUR_MS } from '../../../lib/durations.ts';
 import { publishedFactsOf } from '../../../observed/node-facts.ts';
-import { syncFilesystem } from '../../../volumes/btrfs.ts';
+import { commitTransaction } from '../../../volumes/btrfs.ts';
 import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
@@ -16,8 +16,9 @@ export interface IdleReplicas {
   /**
    * Advances the time of the last sync if the volumes are unchanged and the slave still has their
    * snapshots. Returns that time in Unix milliseconds, or null if the round needs a transfer.
+   * @param isEarly the result must be valid for now, and not for an earlier part of the interval
    */
-  confirm(round: ReplicationRound, signal: AbortSignal): Promise<number | null>;
+  confirm(round: ReplicationRound, signal: AbortSignal, isEarly?: boolean): Promise<number | null>;
 }
 
 /** Gossip has only the name of a replica. A transfer also checks its identity and renews its pin. */
@@ -35,8 +36,8 @@ export function createIdleReplicas({
 }): IdleReplicas {
   /** The last transfer of each volume. `uptime` is a value of `performance.now()`. */
   const transfers = new Map<string, { index: number; uptime: number }>();
-  /** When the last successful sync started. The generations include all earlier writes. */
-  let lastSync = { at: 0, uptime: Number.NEGATIVE_INFINITY };
+  /** When the last successful commit started. The generations include all earlier changes of metadata. */
+  let lastCommit = { at: 0, uptime: Number.NEGATIVE_INFINITY };
 
   /** Returns the snapshot that the slave is known to have as its newest, or null. */
   function replicaOf(volume: string, { to, index, every }: ReplicationRound): string | null {
@@ -48,15 +49,15 @@ export function createIdleReplicas({
   }
 
   /**
-   * Returns the time of a sync, and makes one if there is no recent one. A sync writes out the data
+   * Returns the time of a commit, and makes one if there is no recent one. A commit writes the metadata
    * of all apps, so idle volumes share it. Their next rounds are due one interval after that time.
    */
-  async function syncWithin(maxAgeMs: number, signal: AbortSignal): Promise<number> {
+  async function commitWithin(maxAgeMs: number, signal: AbortSignal): Promise<number> {
     const now = { at: Date.now(), uptime: performance.now() };
-    const ages = [now.at - lastSync.at, now.uptime - lastSync.uptime];
-    if (ages.every((age) => age >= 0 && age < maxAgeMs)) return lastSync.at;
-    await syncFilesystem(store.root, { signal });
-    lastSync = now;
+    const ages = [now.at - lastCommit.at, now.uptime - lastCommit.uptime];
+    if (ages.every((age) => age >= 0 && age < maxAgeMs)) return lastCommit.at;
+    await commitTransaction(store.root, { signal });
+    lastCommit = now;
     return now.at;
   }
 
@@ -68,15 +69,17 @@ export function createIdleReplicas({
       for (const volume of volumes) transfers.set(volume, { index, uptime });
     },
 
-    async confirm(round, signal) {
+    async confirm(round, signal, isEarly = false) {
       let at = Date.now();
-      const sync = async () => {
-        at = Math.min(at, await syncWithin(round.every / 2, signal));
+      let committed: Promise<number> | undefined;
+      const commit = async () => {
+        committed ??= commitWithin(isEarly ? 0 : round.every / 2, signal);
+        at = Math.min(at, await committed);
       };
       for (const volume of round.volumes) {
         const snapshot = replicaOf(volume, round);
         if (snapshot === null || !(await store.exists(volume))) return null;
-        if (!(await isVolumeUnchangedSince(store, volume, snapshot, { signal, sync }))) return null;
+        if (!(await isVolumeUnchangedSince(store, volume, snapshot, { signal, commit }))) return null;
       }
       for (const volume of round.volumes) replicas.recordStillInSync(volume, round.to, at);
       return at;

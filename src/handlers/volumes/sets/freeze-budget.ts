@@ -25,11 +25,15 @@ export interface FreezeBudget {
   record(app: string, attempt: FreezeAttempt): void;
   /** Returns the milliseconds until replication may freeze the app again. */
   restMs(app: string): number;
+  /** Like `restMs`, for a round that is neither scheduled nor awaited. It also rests after a brief freeze. */
+  earlyRestMs(app: string): number;
 }
 
 export function createFreezeBudget(now: () => number = () => performance.now()): FreezeBudget {
   /** The apps whose last attempt was not brief. */
-  const slow = new Map<string, { neededMs: number; restsUntil: number }>();
+  const slow = new Map<string, { neededMs: number }>();
+  const restsUntil = new Map<string, number>();
+  const earlyRestMs = (app: string) => Math.max(0, (restsUntil.get(app) ?? 0) - now());
   return {
     limitsOf(app, isForReplication) {
       const neededMs = slow.get(app)?.neededMs;
@@ -40,12 +44,14 @@ export function createFreezeBudget(now: () => number = () => performance.now()):
     },
 
     record(app, { limitMs, frozenMs, snapshotMs, isLate }) {
+      for (const [other, until] of restsUntil) if (until < now()) restsUntil.delete(other);
+      restsUntil.set(app, now() + Math.min(frozenMs, limitMs) * (1 / MAX_FROZEN_SHARE - 1));
       if (!isLate && frozenMs <= BRIEF_FREEZE_MS) return void slow.delete(app);
       const neededMs = Math.max(isLate ? limitMs + 1 : frozenMs, snapshotMs);
-      const restMs = Math.min(frozenMs, limitMs) * (1 / MAX_FROZEN_SHARE - 1);
-      slow.set(app, { neededMs, restsUntil: now() + restMs });
+      slow.set(app, { neededMs });
     },
 
-    restMs: (app) => Math.max(0, (slow.get(app)?.restsUntil ?? 0) - now()),
+    restMs: (app) => (slow.has(app) ? earlyRestMs(app) : 0),
+    earlyRestMs,
   };
 }

@@ -8,6 +8,7 @@ import type { SnapshotSetSteps } from '../../../engine/actions/snapshots.ts';
 import { type Check, combineFindings, errorFinding, okFinding } from '../../../lib/check.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { singleLine } from '../../../lib/output-block.ts';
+import { flushSubvolume } from '../../../volumes/flush.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
 import { snapshotsOfVolumes } from '../../../volumes/snapshot-list.ts';
@@ -21,7 +22,7 @@ interface SetOptions extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'si
 }
 
 /** Creates the snapshot sets of the apps on this node. See volumes/sets.ts. */
-export interface SnapshotSets extends SnapshotSetSteps, Pick<FreezeBudget, 'restMs'> {
+export interface SnapshotSets extends SnapshotSetSteps, Pick<FreezeBudget, 'restMs' | 'earlyRestMs'> {
   /** Returns the volumes that exist, or that were lost. Omits those that were never created. */
   createdVolumes(volumes: readonly string[]): Promise<string[]>;
   /**
@@ -87,8 +88,6 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     snapshot: () => Promise<void>,
     { limitMs, signal }: { limitMs: number; signal: AbortSignal },
   ) {
-    // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
-    await store.flush({ signal });
     let frozenMs = 0;
     const onThawed = (durationMs: number) => {
       frozenMs = durationMs;
@@ -120,6 +119,10 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     );
     let problem: string | null = null;
     const around = async (snapshot: () => Promise<void>) => {
+      // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
+      await Promise.all(
+        volumes.map((volume) => flushSubvolume(store.root, store.volumePath(volume), { signal })),
+      );
       const outcome = await snapshotFrozen(app, writers, snapshot, { limitMs, signal });
       if (outcome.isLate && laterLimits.length > 0) throw discarded;
       problem = outcome.problem;
@@ -150,6 +153,7 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
 
   return {
     restMs: budget.restMs,
+    earlyRestMs: budget.earlyRestMs,
     isUsedBy: (app) => setRecordIn(view(), app) !== undefined,
     create: (app, volumes, options) => locked(app, () => create(app, volumes, options), options.signal),
 
