@@ -262,7 +262,9 @@ make_store() {
     rm "$1.new"
     die "Cannot create a volume store of ${STORE_SIZE:-256M or more} in $1: the disk has $((free / 1024 / 1024)) MiB free, and the minimum size is 256M. Free disk space, or change \`--store-size\` or \`--store-file\`."
   fi
-  mkfs.btrfs -q "$1.new"
+  # With one copy of the metadata, a damaged block can lose the whole store. Smaller nodes limit extended
+  # attributes, so `btrfs receive` would reject the snapshots of other stores.
+  mkfs.btrfs -q --metadata dup "$1.new"
   # fallocate preserves the data that is already written. Not every file system supports it.
   if ! problem=$(LC_ALL=C fallocate -l "$size" "$1.new" 2>&1); then
     case $problem in

@@ -24,15 +24,22 @@ export interface BtrfsMount {
   dispose(): Promise<void>;
 }
 
-/** Creates a BTRFS file system in a sparse image file and mounts it. Requires root. */
-export async function makeBtrfs(size = '512M', parent = tmpdir()): Promise<BtrfsMount> {
+/**
+ * Creates a BTRFS file system in a sparse image file and mounts it. Requires root.
+ * @param format options for `mkfs.btrfs`
+ */
+export async function makeBtrfs(
+  size = '512M',
+  parent = tmpdir(),
+  format: readonly string[] = [],
+): Promise<BtrfsMount> {
   await ensureVolumePrograms();
   const directory = await mkdtemp(path.join(parent, 'covey-btrfs-'));
   const image = path.join(directory, 'image');
   const mount = path.join(directory, 'mnt');
   await mkdir(mount);
   await runCommand('truncate', ['-s', size, image]);
-  await runCommand('mkfs.btrfs', ['-q', image]);
+  await runCommand('mkfs.btrfs', ['-q', ...format, image]);
   await runCommand('mount', ['-o', 'loop', image, mount]);
   let isFailing = false;
 

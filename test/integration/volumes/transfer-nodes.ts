@@ -197,10 +197,14 @@ export async function startProxy(
 
 /**
  * Creates the disks and certificates for a test file, and stops each test's nodes after the test.
+ * The first disk has two copies of its metadata, and the second has one.
  */
 export function useStores(): void {
   beforeAll(async () => {
-    disks = [await makeBtrfs('1G'), await makeBtrfs('1G')];
+    disks = [
+      await makeBtrfs('1G', tmpdir(), ['--metadata', 'dup']),
+      await makeBtrfs('1G', tmpdir(), ['--metadata', 'single']),
+    ];
     certificates = await createCertificates();
     tls = {
       node1: await certificates.of('node1'),
