@@ -66,6 +66,9 @@ export const IMAGE_AGE_PREFIX = 'covey/image-ages/';
 /** Each node's lease on its apps with automatic failover, by node name. */
 export const LEASE_PREFIX = 'covey/lease/';
 
+/** The promise that an app's slave has all confirmed writes, by app name. See `durable-promise.ts`. */
+export const DURABLE_PREFIX = 'covey/durable/';
+
 /** The schedule and the last result of each app's failover tests, by app name. */
 export const FAILOVER_TEST_PREFIX = 'covey/failover-tests/';
 

@@ -4,13 +4,19 @@ import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { Balanced } from './definition/balanced.ts';
-import { perNodeBtrfsVolumes, replicationIntervalMs, type VolumeSchedule } from './definition/schedules.ts';
+import {
+  DEFAULT_SET_INTERVAL_MS,
+  perNodeBtrfsVolumes,
+  replicationIntervalMs,
+  type VolumeSchedule,
+} from './definition/schedules.ts';
 import {
   DEFAULT_FAILOVER_DELAY,
   failoverLimits,
   type Takeover,
   takeoverSchema,
 } from './definition/takeover.ts';
+import { changeDurable, type DurableChanges, durableSchema } from './durable.ts';
 import { appModelOf } from './model.ts';
 import { type OutsideResources, unreplicatedLocations } from './outside-resources.ts';
 
@@ -28,6 +34,7 @@ export const protectionGoalSchema = z.looseObject({
   /** These two take precedence over `x-covey.takeover`. */
   after: takeoverSchema.shape.after.optional(),
   max_age: takeoverSchema.shape.max_age.optional(),
+  durable: durableSchema.optional(),
 });
 
 export type StoredProtectionGoal = z.output<typeof protectionGoalSchema>;
@@ -146,7 +153,7 @@ export function goalAfterSlaveChoice(
 }
 
 /** The changes that a user has requested. Each is empty to keep the current value. */
-export interface GoalChanges {
+export interface GoalChanges extends DurableChanges {
   /** `on` or `off`. */
   failover: string;
   /** `on` or `off`. Turning failover on implies `on`. */
@@ -158,12 +165,15 @@ export interface GoalChanges {
 /** @throws CoveyError `invalid` */
 export function changeProtectionGoal(
   { protection_goal: goal, takeover }: Pick<ProtectionFields, 'protection_goal' | 'takeover'>,
-  { failover, rebuild, after, maxAge }: GoalChanges,
+  { failover, rebuild, after, maxAge, ...others }: GoalChanges,
   isClusterTooSmall: boolean,
 ): StoredProtectionGoal {
   const isFailoverOn = parseSwitch('failover', failover);
+  const { durable: current, ...unchanged } = goal ?? {};
+  const durable = changeDurable(current, others);
   const changed = protectionGoalSchema.safeParse({
-    ...goal,
+    ...unchanged,
+    ...(durable && { durable }),
     replica: parseSwitch('rebuild', rebuild) ?? Boolean(isFailoverOn || goal?.replica),
     failover: isFailoverOn ?? goal?.failover ?? Boolean(takeover),
     suspended: isClusterTooSmall,
@@ -197,6 +207,8 @@ export function describeFailover(record: ProtectionFields) {
   const intervals = intervalsOf(record).filter((ms) => ms > 0);
   // A snapshot set is replicated at the shortest interval of its volumes.
   const interval = appModelOf(record).usesSnapshotSets ? Math.min(...intervals) : Math.max(...intervals);
+  const { strict, paths = [], except = [] } = record.protection_goal?.durable ?? {};
+  const durable = strict ? 'strict' : 'on';
   return {
     automatic: failover === 'automatic',
     suspension,
@@ -205,5 +217,9 @@ export function describeFailover(record: ProtectionFields) {
     maxAgeMs: limits?.maxAge ?? 0,
     intervalMs: intervals.length === 0 ? 0 : interval,
     unreplicated: unreplicatedDataOf(record),
+    followsWrites: appModelOf(record).usesSnapshotSets && interval === DEFAULT_SET_INTERVAL_MS,
+    durable: strict === undefined ? '' : durable,
+    durablePaths: paths,
+    durableExcept: except,
   };
 }

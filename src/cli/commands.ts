@@ -115,6 +115,7 @@ const groups: Readonly<Record<string, Entries>> = {
         show: async () => (await import('./apps/failover.ts')).showFailoverCommand(),
         on: async () => (await import('./apps/failover.ts')).setFailoverCommand('on'),
         off: async () => (await import('./apps/failover.ts')).setFailoverCommand('off'),
+        durable: async () => (await import('./apps/durable.ts')).durableCommand(),
         test: async () => (await import('./apps/failover.ts')).testFailoverCommand(),
         now: async () => (await import('./apps/failover.ts')).failoverNowCommand(),
       },

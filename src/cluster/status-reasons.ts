@@ -63,6 +63,7 @@ export const STATUS_REASONS = {
   'replica-damaged': error('replica'),
   'replication-failed': error('replica'),
   'replica-late': error('replica'),
+  'durable-writes-suspended': error('replica'),
   'slave-lost': error('replica'),
   'replica-missing': error('replica'),
   'unprotected-writes': error('data'),

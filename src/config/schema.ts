@@ -18,6 +18,7 @@ import {
   rateSetting,
   settingsGroup,
   sitesSetting,
+  sizeOrOffSetting,
   textSetting,
   webhooksSetting,
 } from './setting-types.ts';
@@ -256,6 +257,11 @@ export const configSchema = settingsGroup({
     rebuildAfter: durationOrOffSetting().prefault('45s'),
     /** Number of replicas that the cluster rebuilds at a time. Use the same value on all nodes. */
     concurrency: countSetting(50).default(3),
+    /**
+     * Bytes per day that replicating right after a write may cost for each of this node's apps, on the
+     * disks of both nodes together. With `off`, only the interval applies.
+     */
+    dailyBudget: sizeOrOffSetting().prefault('20g'),
   }).prefault({}),
   transfer: settingsGroup({
     /**

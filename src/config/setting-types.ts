@@ -31,13 +31,13 @@ export const longDurationOrOffSetting = () =>
     parseInterval,
   );
 /** A rate such as `40m`, parsed to bytes per second, or `off`, which is parsed to 0. */
-export const rateSetting = () =>
-  textSetting('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform(
-    (value) => {
-      const factors: Record<string, number> = { k: 1e3, m: 1e6, g: 1e9 };
-      return (Number.parseInt(value, 10) || 0) * (factors[value.slice(-1)] ?? 0);
-    },
-  );
+export const rateSetting = () => bytesOrOff('a rate in bytes per second, such as 40m, or off');
+export const sizeOrOffSetting = () => bytesOrOff('a number of bytes, such as 20g, or off');
+const bytesOrOff = (expected: string) =>
+  textSetting(expected, /^(off|[1-9]\d{0,5}[kmg])$/).transform((value) => {
+    const factors: Record<string, number> = { k: 1e3, m: 1e6, g: 1e9 };
+    return (Number.parseInt(value, 10) || 0) * (factors[value.slice(-1)] ?? 0);
+  });
 export const portSetting = () => integerSetting('a port from 1 to 65535', 65535);
 export const countSetting = (max = 1_000) => integerSetting(`an integer from 1 to ${max}`, max);
 export const flagSetting = () =>

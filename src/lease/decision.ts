@@ -45,6 +45,8 @@ export interface FailoverSituation {
   unfinishedOn: string | undefined;
   /** An unfinished operation may have left this node with the data of another release. */
   mayHaveWrongData?: boolean;
+  /** The app has durable writes, and its master does not promise that this node has them. */
+  lacksPromise?: boolean;
   /** The app is stopped, and a replica is from before the stop. */
   missesStop?: boolean;
   /** The paths in the release directory at which the master has reported unprotected data. */
@@ -56,6 +58,9 @@ export interface FailoverSituation {
    */
   volumes: readonly { volume: string; age: number | null | 'unknown' }[];
 }
+
+export const UNPROMISED_REPLICA =
+  'the app has durable writes, and its replica may lack some that were confirmed';
 
 /** `wait`: the master is not lost, or not for long enough. `refuse`: an operator must decide. */
 export type FailoverDecision = { verdict: 'take over' } | { verdict: 'wait' | 'refuse'; why: string };
@@ -97,6 +102,7 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
     return refuse(`only ${master} has the data in ${situation.unprotectedWrites.join(', ')}`);
   const problems = replicaProblems(situation);
   if (problems.length > 0) return refuse(problems.join('; '));
+  if (situation.lacksPromise) return refuse(UNPROMISED_REPLICA);
   if (situation.missesStop) return refuse('the app is stopped, and its replica is from before the stop');
   if (!isDue)
     return wait(

@@ -11,3 +11,6 @@ export const FAILOVER_SUSPENSION_TEXTS: Readonly<Record<string, string>> = {
 
 export const FAILOVER_STOP_TEXT =
   'With automatic failover, the app pauses while its master reaches neither its slave nor a majority of the nodes.';
+
+export const DURABLE_LIMITS_TEXT =
+  'Durable writes do not cover background jobs, WebSockets, TCP ports, data in memory, or writes after the start of a response.';

@@ -49,6 +49,9 @@ export const HOST_SITES_CAPABILITY = 'host-sites';
 /** The peer stores a Compose config as a data file. */
 export const STORED_CONFIGS_CAPABILITY = 'stored-configs';
 
+/** The peer holds the responses of an app with durable writes, and respects its promise in a failover. */
+export const DURABLE_WRITES_CAPABILITY = 'durable-writes';
+
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 
@@ -151,6 +154,10 @@ const volumeFact = z.object({
   trouble: errorText.default(''),
   /** The reason of the resulting problem. An older peer omits it and adds the fix to `trouble`. */
   troubleReason: z.string().optional(),
+  /** These describe the rounds of the volume's app on its master. */
+  durability: truncatedTo(20).optional(),
+  writeLagMs: z.number().optional(),
+  bytesPerDay: z.number().optional(),
 });
 
 /** A release that the node needs as the app's slave, and why it is missing. */

@@ -21,7 +21,7 @@ import { wildcardFor } from '../render/wildcards.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
-import { withProtectedSites } from './protection.ts';
+import { withProtectionOf } from './protection.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
 import { addSharedHosts } from './shared-hosts.ts';
@@ -196,7 +196,7 @@ export function buildCaddyApp(
   const fields = { ...stopped, ...(appModelOf(record).managesTraffic && { hasSettings: true }) };
   const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance, ...fields };
   const app = isAside ? { ...own, isAside } : own;
-  return withCaddyBalance(withProtectedSites(app, record), record, node);
+  return withCaddyBalance(withProtectionOf(app, record), record, node);
 }
 
 /**

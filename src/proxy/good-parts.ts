@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { z } from 'zod';
+import { durableSchema } from '../app/durable.ts';
 import { createJsonWriter } from '../lib/json-writer.ts';
 import type { Logger } from '../lib/logger.ts';
 import { loadState, logStateLoss } from '../lib/state-file.ts';
@@ -60,6 +61,7 @@ const storedSchema = z.object({
       exactHosts: hosts.optional(),
       stoppedSites: z.array(z.int()).optional(),
       protectedSites: z.array(z.string()).optional(),
+      durable: durableSchema.optional(),
     }),
   ),
   haproxy: z.array(

@@ -24,6 +24,7 @@ import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
 import { markStreams, POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from './caddyfile/streams.ts';
 import { withoutV1UnreachableError } from './caddyfile/unreachable.ts';
+import { DURABLE_VARIABLE, type DurableRule, durableWritesSocket, encodeDurableGate } from './durable.ts';
 import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
 import { MAINTENANCE_TEXT } from './haproxy/outage.ts';
@@ -63,6 +64,8 @@ export interface CaddyApp {
   readonly exactHosts?: readonly string[] | undefined;
   /** The sites that require a password or covey's sign-in, each as `HOST[/PATH]` or `EVERY_SITE`. */
   readonly protectedSites?: readonly string[] | undefined;
+  /** Set if the responses to writing requests wait for the slave. */
+  readonly durable?: DurableRule | undefined;
 }
 
 /** An address of an app on another node. */
@@ -93,6 +96,12 @@ export const WILDCARD_CERTIFICATE_VARIABLE = 'covey_wildcard_certificate';
  * directive that covey adds.
  */
 export const HOLD_MARKER_VARIABLE = 'covey_aside';
+
+/**
+ * The Caddy variable in which a site of an app with settings lists its access logs, URL-encoded and
+ * separated by spaces. `proxy/caddy/write-log.ts` adds another one for writing requests.
+ */
+export const ACCESS_LOGGERS_VARIABLE = 'covey_loggers';
 
 /** The Caddy variable with the upstream address of a shared proxy (`proxy/caddy/shared.ts`). */
 export const UPSTREAM_VARIABLE = 'covey_upstream';
@@ -288,23 +297,40 @@ function renderSite(
     const isTlsWildcard = isWildcard && scheme === 'https';
     const acceptsCertificate = isTlsWildcard && acceptsWildcardCertificate(own, settings.internalCa);
     const served = isTlsWildcard ? withOnDemandTls(own, settings.internalCa) : own;
+    const completed = withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca);
     const directives = [
       bind(paths[scheme], challengeHost(served)),
-      ...(isDown ? [] : appMarkers(app)),
+      ...(isDown ? [] : appMarkers(app, paths)),
+      ...(app.hasSettings && !isDown ? accessLoggersMarker(completed) : []),
       ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
       ...(acceptsCertificate ? [directive(['vars', WILDCARD_CERTIFICATE_VARIABLE, first.host])] : []),
       ...site.closing,
-      ...withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca),
+      ...completed,
     ];
     return [{ addresses: addresses.map((address) => word(formatSiteAddress(address))), directives }];
   });
 }
 
-/** Returns the variables at which the routes for request holding and protection are inserted. */
-function appMarkers({ name, protectedSites }: CaddyApp): Directive[] {
+/** Returns the variables at which the routes for request holding, protection and durable writes are inserted. */
+function appMarkers({ name, protectedSites, durable }: CaddyApp, { http }: CaddyPaths): Directive[] {
+  const gate =
+    durable &&
+    encodeDurableGate({ ...durable, socket: durableWritesSocket(http.slice(0, http.lastIndexOf('/'))) });
   return [
     directive(['vars', HOLD_MARKER_VARIABLE, holdId(name)]),
     ...(protectedSites ? [directive(['vars', PROTECTED_SITES_VARIABLE, protectedSites.join(' ')])] : []),
+    ...(gate ? [directive(['vars', DURABLE_VARIABLE, gate])] : []),
+  ];
+}
+
+/** Returns nothing if a log does not apply to exactly the site's hosts, or has no name. */
+function accessLoggersMarker(directives: readonly Directive[]): Directive[] {
+  const logs = directives.filter(({ name }) => name.text === 'log');
+  const isSelective = ({ args, block = [] }: Directive) =>
+    args.length === 0 || block.some(({ name }) => name.text === 'hostnames' || name.text === 'no_hostname');
+  if (logs.some(isSelective)) return [];
+  return [
+    directive(['vars', ACCESS_LOGGERS_VARIABLE, logs.flatMap(argTexts).map(encodeURIComponent).join(' ')]),
   ];
 }
 

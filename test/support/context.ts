@@ -1,5 +1,6 @@
 import {
   CRON_PREFIX,
+  DURABLE_PREFIX,
   FAILOVER_TEST_PREFIX,
   FOLLOW_PREFIX,
   IMAGE_AGE_PREFIX,
@@ -22,6 +23,7 @@ export const APP_KEY_PREFIXES = [
   FAILOVER_TEST_PREFIX,
   REHEARSAL_PREFIX,
   IMAGE_AGE_PREFIX,
+  DURABLE_PREFIX,
 ];
 
 /** The dependencies of all handlers, so that one fake can be passed to several of them. */

@@ -27,7 +27,7 @@ import {
   FailoverTestScheduleDialog,
   useFailoverTest,
 } from './failover-test.tsx';
-import { describeFailoverSettings, FAILOVER_COST } from './failover-text.ts';
+import { describeDurable, describeFailoverSettings, FAILOVER_COST } from './failover-text.ts';
 
 export function PlacementCard({ app }: { app: App }) {
   const { canAct, openAction } = useUi();
@@ -68,6 +68,7 @@ export function PlacementCard({ app }: { app: App }) {
               </Badge>
             ),
           ],
+          [t('Durable writes'), settings && describeDurable(settings)],
           [t('Last failover test'), describeFailoverTest(test)],
           [t('Comparison of the data'), describeComparison(test)],
           [t('Time between two tests'), test?.everyMs ? formatTimeSpan(test.everyMs) : undefined],

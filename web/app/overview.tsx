@@ -4,7 +4,14 @@ import { AppCharts } from '../charts/app-charts.tsx';
 import { useUi } from '../context.ts';
 import { shortCommit } from '../deployments/entries.ts';
 import { DeploymentTable, FailedDeployAlert, useDeployments } from '../deployments/table.tsx';
-import { appLinkOf, formatCount, formatRelativeTime, formatSize, parseDeployDate } from '../format.ts';
+import {
+  appLinkOf,
+  formatCount,
+  formatDuration,
+  formatRelativeTime,
+  formatSize,
+  parseDeployDate,
+} from '../format.ts';
 import { t } from '../i18n.ts';
 import { describeFailover, formatLag, replicaLagOf } from '../overview/protection.ts';
 import { ProblemList } from '../problems/list.tsx';
@@ -63,6 +70,11 @@ function KeyFigures({ app, details }: AppTabProps) {
     formatCount(app.volumes.length, 'volume'),
     ...(hasData && app.size ? [formatSize(app.size.dataBytes)] : []),
   ];
+  const { writeLagMs = 0, bytesPerDay = 0 } = risk ?? {};
+  const rounds = [
+    ...(writeLagMs > 0 ? [t('Writes arrive after {}', formatDuration(writeLagMs))] : []),
+    ...(bytesPerDay > 0 ? [t('{} written per day', formatSize(bytesPerDay))] : []),
+  ];
   const noLag = !hasData ? t('No data') : app.slave ? t('Not ready') : t('No replica');
   const commit = details.releases.find(({ endedAt }) => endedAt === 0)?.commit;
   const deployedAt = parseDeployDate(app.deployDate);
@@ -85,8 +97,8 @@ function KeyFigures({ app, details }: AppTabProps) {
         title={app.slave ? t('Replica on {}', app.slave) : t('Replica')}
         icon={Copy}
         value={lag >= 0 ? t('{} behind', formatLag(lag)) : noLag}
-        tone={hasData && lag < 0 ? 'warn' : undefined}
-        detail={volumes.join(', ')}
+        tone={(hasData && lag < 0) || risk?.durability === 'suspended' ? 'warn' : undefined}
+        detail={[volumes.join(', '), ...rounds].join(' · ')}
       />
       <BackupStat app={app.name} hasData={hasData} />
       <Stat

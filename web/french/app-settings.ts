@@ -35,6 +35,13 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
     'Le basculement ne peut pas être automatique tant qu’un volume porte le label `covey.replicate: "off"`.',
   'Failover becomes automatic when the import has finished.':
     'Le basculement devient automatique à la fin de l’import.',
+  'Durable writes': 'Écritures durables',
+  'Writes wait for the slave, and are rejected without it.':
+    'Les écritures attendent l’esclave, et sont refusées sans lui.',
+  'Writes wait for the slave while it is available.':
+    'Les écritures attendent l’esclave tant qu’il est disponible.',
+  'Durable writes do not cover background jobs, WebSockets, TCP ports, data in memory, or writes after the start of a response.':
+    'Les écritures durables ne couvrent ni les tâches de fond, ni les WebSockets, ni les ports TCP, ni les données en mémoire, ni les écritures après le début d’une réponse.',
   'A failover loses the writes since the last replication.':
     'Un basculement perd les écritures depuis la dernière réplication.',
   'With automatic failover, the app pauses while its master reaches neither its slave nor a majority of the nodes.':

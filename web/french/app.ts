@@ -17,6 +17,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   'Uploaded files': 'Fichiers envoyés',
   'Replica on {}': 'Réplique sur {}',
   '{} behind': '{} de retard',
+  'Writes arrive after {}': 'Les écritures arrivent après {}',
+  '{} written per day': '{} écrits par jour',
   'The last test restore failed': 'Le dernier test de restauration a échoué',
   'Restore verified {}': 'Restauration vérifiée {}',
   'This app does not exist, or was renamed or destroyed.':

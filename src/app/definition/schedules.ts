@@ -85,6 +85,10 @@ export function maxRetainedSnapshots(labels: Readonly<Record<string, string>>): 
   return ages.reduce((sum, age, at) => sum + age / (ages[at - 1] ?? Math.min(...every)), 0);
 }
 
+/** The replication interval that `covey up` gives to a volume without the label. */
+export const DEFAULT_SET_INTERVAL = '30s';
+export const DEFAULT_SET_INTERVAL_MS = parseInterval(DEFAULT_SET_INTERVAL);
+
 /** Returns how often a volume is replicated to the slave, in milliseconds. 0 means never. */
 export function replicationIntervalMs(record: Scheduled, volume: string): number {
   if (record.slave === null) return 0;

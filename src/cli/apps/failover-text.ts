@@ -1,6 +1,10 @@
 import type { FailoverSettings__Output as FailoverSettings } from '../../generated/covey/v1/FailoverSettings.ts';
 import { formatDuration } from '../../lib/durations.ts';
-import { FAILOVER_STOP_TEXT, FAILOVER_SUSPENSION_TEXTS } from '../../lib/failover-texts.ts';
+import {
+  DURABLE_LIMITS_TEXT,
+  FAILOVER_STOP_TEXT,
+  FAILOVER_SUSPENSION_TEXTS,
+} from '../../lib/failover-texts.ts';
 import { sanitizeLine } from '../output.ts';
 
 /** Describes what happens if the app's master is lost, and the cost of an automatic failover. */
@@ -13,6 +17,7 @@ export function failoverLines(app: string, settings: FailoverSettings): string[]
       ? []
       : [`If the master is lost, the app is down until you run \`covey failover now ${app}\`.`]),
     ...(isOrBecomesAutomatic(settings) ? costLines(app, settings) : []),
+    ...durableLines(settings),
     ...(rebuild ? ['covey replaces a missing replica as soon as another node can store it.'] : []),
   ];
   return [
@@ -25,10 +30,7 @@ export function failoverLines(app: string, settings: FailoverSettings): string[]
 export function briefFailoverLines(app: string, settings: FailoverSettings): string[] {
   if (!isOrBecomesAutomatic(settings)) return failoverLines(app, { ...settings, rebuild: false });
   const { automatic, suspension, intervalMs, unreplicated } = settings;
-  const loss =
-    intervalMs > 0
-      ? `, loses the writes since the last replication (every ${formatDuration(intervalMs)})`
-      : '';
+  const loss = intervalMs > 0 ? `, loses ${lossText(settings)}` : '';
   const details = [
     ...missingDataLines(unreplicated),
     ...(suspension ? [FAILOVER_SUSPENSION_TEXTS[suspension] ?? suspension] : []),
@@ -48,13 +50,31 @@ function automaticLines({ afterMs, maxAgeMs, intervalMs }: FailoverSettings): st
   return [`The slave starts the app ${formatDuration(afterMs)} after the master is lost${limit}.`];
 }
 
-function costLines(app: string, { intervalMs, unreplicated }: FailoverSettings): string[] {
+function lossText({ intervalMs, followsWrites, durable }: FailoverSettings): string {
+  const interval = formatDuration(intervalMs);
+  if (durable) return `no confirmed request, and up to ${interval} of other writes`;
+  if (followsWrites) return `about a second of occasional requests, and up to ${interval} of other writes`;
+  return `the writes since the last replication (every ${interval})`;
+}
+
+/** Describes an app's durable writes. Returns nothing if it has none. */
+export function durableLines({ durable, durablePaths, durableExcept }: FailoverSettings): string[] {
+  if (!durable) return [];
   return [
-    ...(intervalMs > 0
-      ? [
-          `A failover loses the writes since the last replication, which runs every ${formatDuration(intervalMs)}.`,
-        ]
-      : []),
+    DURABLE_LIMITS_TEXT,
+    'The response to each request other than GET, HEAD and OPTIONS waits until the slave has its data.',
+    ...(durablePaths.length > 0 ? [`So does every response below ${durablePaths.join(', ')}.`] : []),
+    ...(durableExcept.length > 0 ? [`No response below ${durableExcept.join(', ')} waits.`] : []),
+    durable === 'strict'
+      ? 'While the slave is gone, these requests get status 503.'
+      : 'While the slave is gone, they are confirmed without it, and the app does not fail over automatically.',
+  ].map(sanitizeLine);
+}
+
+function costLines(app: string, settings: FailoverSettings): string[] {
+  const { intervalMs, unreplicated } = settings;
+  return [
+    ...(intervalMs > 0 ? [`A failover loses ${lossText(settings)}.`] : []),
     ...missingDataLines(unreplicated),
     FAILOVER_STOP_TEXT,
     `To opt out, run \`covey failover off ${app}\`.`,

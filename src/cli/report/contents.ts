@@ -9,7 +9,7 @@ const NAME_FIELDS = new Set(
   `name app node service services volume master slave address zone source coordinator endedBy
    fromMaster fromSlave toMaster toSlave replicatedTo restartOn newest diverged kept restored unchangedSince
    id deployId commit version architecture operation outcome errorCode state health role cordon fault part
-   check kind kinds severity failover capacity troubleReason details.reason problem.reason
+   check kind kinds severity failover capacity troubleReason durability details.reason problem.reason
    findings.reason`.split(/\s+/),
 );
 

@@ -22,6 +22,17 @@ function atRiskText({ atRiskSeconds, failover, unreplicated }: AppRisk): string 
   return `${atRiskSeconds} s${unreplicated.length > 0 ? ' + unreplicated data' : ''}`;
 }
 
+/** Describes how soon the slave has the data of a writing request, and what the rounds cost. */
+function replicationText({ durability, writeLagMs, bytesPerDay }: AppRisk): string {
+  const state = durability === 'active' ? 'durable' : `durable (${durability})`;
+  const parts = [
+    ...(durability ? [state] : []),
+    ...(writeLagMs > 0 ? [`${(writeLagMs / 1_000).toFixed(1)} s after a write`] : []),
+    ...(bytesPerDay > 0 ? [`${formatSize(bytesPerDay)}/day`] : []),
+  ];
+  return parts.join(', ') || '-';
+}
+
 /** Sorts the least protected app first. */
 function byExposure(one: AppRisk | null, other: AppRisk | null): number {
   const level = (risk: AppRisk | null) =>
@@ -49,11 +60,12 @@ export function risksText(risks: readonly AppRisk[], showsAll: boolean): string 
       atRiskText(risk),
       risk.restartOn || '-',
       capacityText(risk),
+      replicationText(risk),
       risk.reason ? `${risk.failover}: ${risk.reason}` : risk.failover,
     ]);
   return appTable(
     `Failover if an app's master is lost now (${count('automatic')} automatic, ${count('manual')} manual, ${count('none')} none):`,
-    ['APP', 'MASTER', 'DATA AT RISK', 'RESTARTS ON', 'CAPACITY', 'FAILOVER'],
+    ['APP', 'MASTER', 'DATA AT RISK', 'RESTARTS ON', 'CAPACITY', 'REPLICATION', 'FAILOVER'],
     rows,
     showsAll,
   );

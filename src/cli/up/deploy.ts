@@ -9,6 +9,7 @@ import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { applyDurableFlag } from '../apps/durable.ts';
 import { briefFailoverLines, failoverLines } from '../apps/failover-text.ts';
 import { type RehearsalFlags, rehearseAndConfirm } from '../apps/rehearsal.ts';
 import { FailedStartError } from '../containers/failed-start-hint.ts';
@@ -27,6 +28,8 @@ export interface UpOperationFlags extends ConfirmationOptions, RehearsalFlags {
   requestId?: string;
   /** False with `--no-start`. */
   start?: boolean;
+  /** Undefined keeps the app's setting. */
+  durable?: boolean;
 }
 
 export interface UpDeployOptions extends UpOperationFlags {
@@ -106,6 +109,8 @@ async function reviewAndDeploy(
   if (outcome) await reportProtectedSites(session, outcome.app, options.reportedSites ?? request.protect);
   if (outcome && !session.json)
     for (const line of imageVolumeLines(plan, stored ? undefined : planned?.plan, stored)) print(line);
+  if (options.durable !== undefined)
+    await applyDurableFlag(session, outcome?.app ?? request.app ?? '', options.durable);
   return true;
 }
 

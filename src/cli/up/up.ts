@@ -48,6 +48,8 @@ export function upCommand(): Command {
     "deploy this branch or tag of the URL (default: the repository's default branch)",
   );
   addProtectionFlags(command)
+    .option('--durable', 'confirm a writing request only after the slave has its data')
+    .option('--no-durable', 'confirm writing requests at once (default for a new app)')
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')

@@ -1,4 +1,6 @@
 import { z } from 'zod';
+import { newestCompleteSet } from '../../volumes/sets.ts';
+import { snapshotsOfVolumes } from '../../volumes/snapshot-list.ts';
 import { assertSnapshotName, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isVolumeUnchangedSince } from '../../volumes/unchanged.ts';
@@ -94,12 +96,19 @@ export const adoptStep = defineNodeStep({
     from: z.string(),
     /** The volumes that already exist on the node. */
     present: z.array(z.string()),
+    /** The snapshots are replicas, so a set that has arrived since the plan was made replaces them. */
+    areReplicas: z.boolean().optional(),
     /** Set if the project's containers are created beforehand, and so reference the volumes. */
     project: z.string().optional(),
   }),
   fill: fillSnapshots,
-  run: async (deps: IncomingVolumeDeps, { volumes, snapshots }, { signal, report, mandate }) => {
+  run: async (deps: IncomingVolumeDeps, action, { signal, report, mandate }) => {
     const { store, mounts, sets } = deps;
+    const { volumes, areReplicas } = action;
+    const snapshots =
+      areReplicas && sets?.isUsedBy(mandate.app)
+        ? await withNewestSet(store, action.snapshots)
+        : action.snapshots;
     await assertVolumesUnused(deps, Object.keys(snapshots), signal);
     const kept: Record<string, string> = {};
     const provisional = await store.provisional();
@@ -126,6 +135,20 @@ export const adoptStep = defineNodeStep({
     return [...remarks, ...(await removeAddedVolumes(deps, added, dockerVolumes, signal))];
   },
 });
+
+/** Replaces the members of the planned set by those of a later one, if that is complete. */
+async function withNewestSet(
+  store: VolumeStore,
+  planned: Record<string, string>,
+): Promise<Record<string, string>> {
+  const names = Object.values(planned).map(assertSnapshotName);
+  const plannedAt = Math.max(...names.map(({ at }) => at ?? 0));
+  const volumes = names.filter(({ at }) => at === plannedAt).map(({ volume }) => volume);
+  const complete = (await snapshotsOfVolumes(store, volumes)).filter(({ subvolume }) => subvolume.readonly);
+  const later = newestCompleteSet(complete, volumes).filter(({ at }) => (at ?? 0) > plannedAt);
+  if (later.length < volumes.length) return planned;
+  return { ...planned, ...Object.fromEntries(later.map(({ volume, name }) => [volume, name])) };
+}
 
 /** Creates a writable copy of a volume. */
 export const cloneStep = defineNodeStep({

@@ -12,7 +12,9 @@ import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.t
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { VolumeLeftover } from '../../volumes/leftover.ts';
 import { newestCompleteSet } from '../../volumes/sets.ts';
+import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
+import { retainListedSnapshots } from '../../volumes/superseded.ts';
 import { estimateMissingBytes, listSnapshotIdentities } from '../../volumes/transfer/estimate.ts';
 import { imageIdsSchema } from '../results.ts';
 import type { CutoverTimes } from './health.ts';
@@ -416,5 +418,6 @@ export async function findNewestSnapshots(
     const newest = members.find((each) => each.volume === volume) ?? (await store.newest(volume));
     if (newest?.at) found[volume] = { snapshot: newest.name, at: newest.at / 1000 };
   }
+  retainListedSnapshots(Object.values(found).map(({ snapshot }) => assertSnapshotName(snapshot)));
   return found;
 }

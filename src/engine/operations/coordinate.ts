@@ -1,9 +1,11 @@
 import { APP_PREFIX } from '../../app/keys.ts';
+import { lacksPromise } from '../../cluster/durable-promise.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { retryWhileConsulStalls } from '../../consul/stall-retry.ts';
+import { UNPROMISED_REPLICA } from '../../lease/decision.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { retry } from '../../lib/retry.ts';
@@ -163,7 +165,10 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
       heldForMs = hold.age();
     },
     maintenanceOf: (operation) => createMaintenanceSwitch(deps.kv, lock, app, operation),
-    acquireLease: (lease, signal) => {
+    acquireLease: async (lease, signal) => {
+      // The journal has this step by now, so the master can no longer withdraw the promise.
+      if (existing && (await lacksPromise(deps.kv, existing, signal)))
+        throw new CoveyError('refused', `${app} cannot fail over automatically: ${UNPROMISED_REPLICA}.`);
       const withdraw = async (termMs: number) =>
         (await deps.peer(deps.node).WithdrawConfirmation({ master: lease.holder, termMs }, { signal }))
           .remainingMs;

@@ -1,3 +1,4 @@
+import { appModelOf } from '../../app/model.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
@@ -203,6 +204,7 @@ function addReplicaData(
     snapshots,
     from: '',
     present,
+    ...(appModelOf(record).usesSnapshotSets && { areReplicas: true }),
   });
   return { from: '', snapshots };
 }

@@ -3,6 +3,7 @@ import { LEASE_PREFIX } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
 import { createAppFilter } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
+import { lacksPromise } from '../../cluster/durable-promise.ts';
 import { ifAvailable, withFixedNodes } from '../../cluster/memory.ts';
 import { nodesReaching } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
@@ -121,10 +122,10 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       void probeMaster(master);
     }
     for (const app of apps.filter(({ record }) => record.slave === node)) {
-      // `failOver` reads the journal, because the cached one may be outdated.
+      // `failOver` reads the journal and the promise, because the cached ones may be outdated.
       const situation = isWaiting(app.name) ? undefined : failoverSituationOf(current, app, Date.now(), null);
       if (situation === undefined || mayStillRenew(situation)) continue;
-      const decision = decideFailover(situation);
+      const decision = decideFailover({ ...situation, lacksPromise: false });
       if (decision.verdict !== 'take over')
         warnOnce(app.name, decision.verdict === 'refuse' ? decision.why : '');
       else if (running.size < MAX_CONCURRENT_FAILOVERS)
@@ -161,7 +162,8 @@ export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSig
       const journal = await readJournal(deps.kv, name, signal);
       const unfinished = journal ? describeUnfinished(journal.entry) : null;
       const situation = failoverSituationOf(memory, app, Date.now(), unfinished);
-      const decision = situation && decideFailover(situation);
+      const decision =
+        situation && decideFailover({ ...situation, lacksPromise: await lacksPromise(deps.kv, app, signal) });
       const observed = memory.lease(record.master);
       if (situation === undefined || decision?.verdict !== 'take over' || observed === undefined) {
         warnOnce(name, decision?.verdict === 'refuse' ? decision.why : '');

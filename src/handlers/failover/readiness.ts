@@ -1,4 +1,5 @@
 import { failoverLimits } from '../../app/definition/takeover.ts';
+import { durableOf } from '../../app/durable.ts';
 import { appModelOf } from '../../app/model.ts';
 import {
   automaticFailoverOf,
@@ -9,6 +10,7 @@ import {
 import type { NamedRecord } from '../../app/record.ts';
 import { isAppStopped } from '../../app/stopped.ts';
 import type { UnfinishedOperation } from '../../cluster/app-operations.ts';
+import { reportedRoundsOf } from '../../cluster/durable-promise.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import {
   currentReportOf,
@@ -71,6 +73,7 @@ export function failoverSituationOf(
     },
     unfinishedOn: unfinished ? unguardedNodeOf(memory, master, unfinished) : undefined,
     mayHaveWrongData: unfinished !== null && mayHaveWrongData(memory, record, unfinished),
+    lacksPromise: isPromiseReportedMissing(memory, record),
     missesStop: replicas.some(
       ({ age }) => typeof age === 'number' && now - age + CLOCK_TOLERANCE_MS < stoppedAt,
     ),
@@ -93,6 +96,14 @@ export function failoverObstacleOf(memory: Memory, app: NamedRecord): string | u
   if (refusal) return joinSentences([refusal.cause, refusal.fix]).replace(/\.$/, '');
   const situation = failoverSituationOf(memory, app, Date.now());
   return situation && failoverObstacle(situation);
+}
+
+/** A suspension in strict mode leaves the promise in Consul, because it confirms no write. */
+function isPromiseReportedMissing(memory: Memory, record: ExistingRecord['record']): boolean {
+  const durable = durableOf(record);
+  if (durable === undefined) return false;
+  const { durability } = reportedRoundsOf(memory.nodes(), record);
+  return durability === 'starting' || (durability === 'suspended' && !durable.strict);
 }
 
 function cachedUnfinishedOperation(memory: Memory, app: string): UnfinishedOperation | null {

@@ -1,10 +1,16 @@
 import { volumeCoOwners } from '../../app/claims.ts';
+import { appModelOf } from '../../app/model.ts';
 import { changeProtectionGoal, describeFailover, isTooSmallForFailover } from '../../app/protection-goal.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
-import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
+import {
+  assertSupportedByAllNodes,
+  nodesWithout,
+  type ReportedPeer,
+  reportedPeers,
+} from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import type { EngineContext } from '../../engine/context.ts';
@@ -13,6 +19,7 @@ import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../engine/plan.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { DURABLE_WRITES_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { failoverObstacleOf } from './readiness.ts';
 import { failoverTestRow, readFailoverTest } from './test-state.ts';
@@ -59,9 +66,14 @@ export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster'][
         const members = await deps.members();
         assertSupportedByAllNodes(SUPPORT, reportedPeers(deps.gossip, members), records);
         const goal = changeProtectionGoal(existing.record, request, isTooSmallForFailover(members));
+        if (request.durable && goal.durable)
+          assertDurableSupported(existing, reportedPeers(deps.gossip, members));
         const record = { ...existing.record, protection_goal: goal };
         const steps = createPlanBuilder(deps.node);
-        steps.commit(`turn automatic failover ${goal.failover ? 'on' : 'off'}`);
+        const [subject, isOn] = request.durable
+          ? ['durable writes', goal.durable]
+          : ['automatic failover', goal.failover];
+        steps.commit(`turn ${subject} ${isOn ? 'on' : 'off'}`);
         const plan = { app, operation: 'configure', steps: steps.list, warnings: [] } as const;
         await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
       });
@@ -73,6 +85,23 @@ const SUPPORT = {
   feature: 'protection goals',
   meanwhile: 'Until then, use `x-covey.takeover` in the compose file.',
 };
+
+/** An older master would confirm writes at once, and an older slave would fail over to a stale replica. */
+function assertDurableSupported({ name, record }: NamedRecord, peers: readonly ReportedPeer[]): void {
+  if (!appModelOf(record).usesSnapshotSets)
+    throw new CoveyError(
+      'refused',
+      `${name} cannot have durable writes, because it is not from \`covey up\`.`,
+      {
+        hint: `Run \`covey app adopt ${name}\` first.`,
+      },
+    );
+  const older = nodesWithout(DURABLE_WRITES_CAPABILITY, peers);
+  if (older.length > 0)
+    throw new CoveyError('refused', `Durable writes need a newer version of covey on ${older.join(', ')}.`, {
+      hint: 'Finish the upgrade of the cluster.',
+    });
+}
 
 /** Two owners of a volume could fail over to different slaves, and each write to its own copy. */
 function assertSoleOwnerOfVolumes(app: string, apps: readonly NamedRecord[]): void {

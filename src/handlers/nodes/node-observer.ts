@@ -62,6 +62,7 @@ export function createNodeObserver(deps: {
   replicas: Pick<ReplicationStates, 'of'>;
   pins: Pick<SnapshotPins, 'common'>;
   checkClock: Parameters<typeof volumeInventory>[0]['checkClock'];
+  roundFactsOf?: Parameters<typeof volumeInventory>[0]['roundFactsOf'];
   onVolumes: () => void;
   /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
@@ -149,6 +150,7 @@ export function createNodeObserver(deps: {
       replicas,
       pins,
       checkClock,
+      roundFactsOf: deps.roundFactsOf,
       ...lastScan,
       outsideStore,
       now: Date.now(),

@@ -1,5 +1,6 @@
 import { balancedServicesOn, majorityOf } from '../../app/definition/balanced.ts';
 import { type FailoverSuspension, protectionGoalOf, unreplicatedDataOf } from '../../app/protection-goal.ts';
+import { reportedRoundsOf } from '../../cluster/durable-promise.ts';
 import type { Memory } from '../../cluster/memory.ts';
 import { appContainersIn, currentReportOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
@@ -97,6 +98,7 @@ export function assessApps(
           atRiskSeconds: slave ? secondsAtRisk(memory, app, slave, now) : -1,
           capacity: target ? capacityOf(target, size, demandBytes) : '',
           size,
+          ...reportedRoundsOf(nodes, record),
           unreplicated: [...unreplicatedDataOf(record), ...reportedWritesOf(nodes, app).paths],
         },
       };

@@ -1,4 +1,5 @@
 import { statfs } from 'node:fs/promises';
+import { DURABLE_PREFIX } from '../../app/keys.ts';
 import { openContainerFreezer } from '../../docker/freezer.ts';
 import { createMountAccess } from '../../docker/mount-access.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
@@ -25,6 +26,9 @@ import { createLastStateSender, type SendLastState } from './last-state/last-sta
 import { createReplicaChecks, type ReplicaChecks, replicaCheckHandlers } from './replica-checks.ts';
 import { cloneHandler, snapshotHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
+import { createMasterRounds, type MasterRounds } from './rounds/master-rounds.ts';
+import { createSetCleanup } from './rounds/set-cleanup.ts';
+import { openWritingRequests } from './rounds/writing-requests.ts';
 import { VOLUME_ACCESS_RULES } from './rules.ts';
 import { createFreezeTimes } from './sets/freeze-times.ts';
 import { setRecordIn } from './sets/members.ts';
@@ -49,6 +53,7 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
   inventory: Pick<VolumeTransfers, 'pins'> & {
     replicas: ReplicationStates;
     checkClock: VolumesFeature['checkClock'];
+    roundFactsOf: MasterRounds['factsOf'];
   };
   purger: Pick<Purger, 'sweep'>;
   sendLastState: SendLastState;
@@ -88,6 +93,8 @@ export async function volumesFeature({
   const gate = createReplicationGate({ node, kv, fences, lease: guards.lease.keeper, consulHasLeader });
   const admit = createSnapshotAdmission({ node, kv, fences, view: watched.view.get, consulHasLeader });
   const transfers = await startVolumeTransfers({ ...peers, config, store, admit, logger });
+  const cleanUp = createSetCleanup({ ...transfers, node, store, replicas, view: watched.view.get, logger });
+  transfers.received.subscribe((volume) => void cleanUp(volume));
   const { pins, guard, pace, handOff, isPinned, isShared } = transfers;
   const idle = createIdleReplicas({
     store,
@@ -95,7 +102,19 @@ export async function volumesFeature({
     newestOn: (slave, volume) => newestSnapshotOn(gossip, slave, volume),
   });
   const choose = createSnapshotChooser({ store, sets, pins, replicas, gate, logger });
-  const replication = { node, gate, store, sets, replicas, choose, handOff, idle, logger };
+  const rounds = createMasterRounds({
+    ...cluster,
+    gossip,
+    pins,
+    gate,
+    view: watched.view,
+    budget: config.replicas.dailyBudget,
+    restMs: sets.earlyRestMs,
+    onChange: replicationChanges.set,
+  });
+  const writing = await openWritingRequests({ ...cluster, view: watched.view, rounds, run: config.run });
+  const early = { ...rounds, afterTransfer: cleanUp };
+  const replication = { node, gate, store, sets, replicas, choose, handOff, idle, early, logger };
   const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, checkClock });
@@ -115,6 +134,7 @@ export async function volumesFeature({
     inventory: {
       replicas,
       pins,
+      roundFactsOf: rounds.factsOf,
       // It is not worth a report that the other nodes have not sent their time yet.
       checkClock: (volume, snapshots) =>
         checkClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
@@ -136,6 +156,7 @@ export async function volumesFeature({
         Snapshots: nodeSnapshotsHandler({ store, engine: docker }),
         DeleteSnapshots: nodeDeleteSnapshotsHandler({ store, pins, replicas, guard, view: watched.view.get }),
         Retention: retentionHandler({ node, view: watched.view.get, purger, kv }),
+        WritingRequest: writing.WritingRequest,
         ...replicaCheckHandlers({ ...transfers, ...replication, view: watched.view.get }),
       },
     },
@@ -166,7 +187,9 @@ export async function volumesFeature({
       interimPurgeJobs({ node, kv, purger, logger }),
       history,
     ],
+    appKeyPrefix: DURABLE_PREFIX,
     tasks: {
+      ...writing.tasks,
       'cleanup after removed nodes': (signal) =>
         runDepartedNodeCleanup({ members, pins, replicas, logger }, signal),
     },
@@ -174,7 +197,7 @@ export async function volumesFeature({
     problems: volumeProblemSource,
     close: async () => {
       await logFailedWrite(logger, replicas.flush());
-      await driver.close();
+      await Promise.all([writing.close(), driver.close()]);
     },
   };
 }

@@ -10,6 +10,7 @@ import type { ReplicationState, ReplicationStates } from '../../volumes/replicas
 import { DIVERGED_LABEL, isOnlyCopy, newestSnapshotOf } from '../../volumes/snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../volumes/store.ts';
 import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
+import type { RoundFacts } from './rounds/master-rounds.ts';
 
 const appsWithVolumesIn = createAppFilter(({ record }) => snapshottedVolumes(record).length > 0);
 
@@ -29,6 +30,7 @@ export function volumeInventory(input: {
    * Returns why the node's clock cannot be trusted for a volume, or null if nothing contradicts it.
    */
   checkClock: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
+  roundFactsOf?: ((app: string) => RoundFacts) | undefined;
   /** Unix milliseconds. */
   now: number;
   subvolumes: Awaited<ReturnType<VolumeStore['subvolumes']>>;
@@ -88,6 +90,7 @@ export function volumeInventory(input: {
             replicatedAt: state === null ? 0 : lastInSyncAt(state, snapshots, common, now),
             intervalMs: to === null ? 0 : replicationIntervalMs(record, volume),
             replicationError: state?.failure?.error ?? '',
+            ...(to !== null && input.roundFactsOf?.(name)),
             clockDoubt,
             subvolumes: input.subvolumes.get(volume) ?? [],
             trouble: '',

@@ -19,6 +19,7 @@ import {
 } from '../../volumes/snapshot-name.ts';
 import { estimateSnapshotSpace, SPACE_ESTIMATE_TIMEOUT_MS } from '../../volumes/snapshot-space.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
+import { retainListedSnapshots } from '../../volumes/superseded.ts';
 
 interface SnapshotQuery {
   project: string;
@@ -43,6 +44,7 @@ export function nodeSnapshotsHandler({
     );
     const names = (readonly: boolean) =>
       all.filter(({ subvolume }) => subvolume.readonly === readonly).map(({ name }) => name);
+    retainListedSnapshots(all);
     // The retained name is checked first, because the image may have another ID on this node.
     const hasImage = async (id: string) =>
       (await engine.hasImage(retainedImageName(project, id), { signal })) || engine.hasImage(id, { signal });

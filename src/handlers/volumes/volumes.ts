@@ -17,6 +17,7 @@ import {
   volumeTroubleFix,
 } from './problems.ts';
 import { queryRetention } from './retention.ts';
+import { durableWriteProblems } from './rounds/problems.ts';
 import { safetySnapshotNotices } from './snapshot-notices.ts';
 
 /**
@@ -100,6 +101,7 @@ export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => [
     ...clockProblems(nodes),
     ...volumeProblems(nodes),
     ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
+    ...durableWriteProblems(apps, nodes),
   ],
   [...subvolumeNotices(nodes), ...safetySnapshotNotices(apps, nodes)],
 ];

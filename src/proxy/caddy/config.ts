@@ -17,6 +17,7 @@ import { trustSettings } from './trusted-proxies.ts';
 import { withUnreachablePage } from './unreachable.ts';
 import { DEFAULT_UPSTREAM_POOL, SINGLE_UPSTREAM_DIAL_TIMEOUT } from './upstream-defaults.ts';
 import { withExactHostsFirst, withOwnTlsForExactHosts } from './wildcards.ts';
+import { withWriteLog } from './write-log.ts';
 
 /** The response of `/adapt`, ignoring its `warnings`. */
 const adaptation = z.object({ result: caddyConfigSchema });
@@ -273,7 +274,8 @@ export function prepareCaddyConfig(
     ];
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
-  return withPermissionServer({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
+  const logged = withWriteLog({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
+  return withPermissionServer(logged, holdPaths.run);
 }
 
 /**

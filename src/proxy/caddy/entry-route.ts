@@ -2,6 +2,7 @@ import { POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from '../../render/caddyfile/s
 import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
 import { IS_POSTED_POLL } from './hold-routes.ts';
 import { closingEntryRoute } from './pools.ts';
+import { markWritesRoute } from './write-log.ts';
 
 /**
  * A server that is shutting down adds `Connection: close` to each response. HTTP/1.1 clients
@@ -64,4 +65,5 @@ export const entryRoute = combineRoutes([
   removeFinalDot,
   markStreams,
   markLongPolls,
+  markWritesRoute,
 ]);

@@ -13,6 +13,7 @@ import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
+import { isDurableHandler } from './durable.ts';
 import { isOffloaded } from './offloaded.ts';
 import {
   accessCheckRoute,
@@ -21,6 +22,7 @@ import {
   protectionMarkerRoutes,
   stripCredentialsRoutes,
 } from './protection.ts';
+import { isAccessLoggersHandler, withWriteLogging } from './write-log.ts';
 
 /** The directories that the routes for request holding use. */
 export interface HoldRoutePaths {
@@ -143,11 +145,14 @@ function withDiversionFirst(site: JsonObject): JsonObject {
     const isRelayed = variables.some((handler) => RELAY_VARIABLE in handler);
     return isRelayed ? { ...site, routes: [{ handle: [...variables, RELAY] }] } : site;
   }
+  const moved = [isAppMarkerHandler, isProtectedSitesHandler, isAccessLoggersHandler, isDurableHandler];
   const others = inner.map((route) => ({
     ...route,
-    handle: objectsIn(route.handle).filter((one) => one !== mark && !isProtectedSitesHandler(one)),
+    handle: objectsIn(route.handle).filter((one) => !moved.some((isMoved) => isMoved(one))),
   }));
-  const first = { handle: [mark, DIVERT] };
+  const first = {
+    handle: [{ ...withWriteLogging(mark, handlers), ...handlers.find(isDurableHandler) }, DIVERT],
+  };
   return {
     ...site,
     routes: [...protectionMarkerRoutes(handlers), first, ...others.filter(({ handle }) => handle.length > 0)],

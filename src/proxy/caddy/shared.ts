@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
 import { UPSTREAM_VARIABLE } from '../../render/caddy.ts';
 import { STREAM_PLACEHOLDER } from '../../render/caddyfile/streams.ts';
+import { durableGateOf } from './durable.ts';
 import { isAppMarkerHandler, isDivertHandler } from './hold-routes.ts';
 import { DEFAULT_UPSTREAM_POOL } from './upstream-defaults.ts';
 
@@ -45,7 +46,9 @@ export function extractSharedRoutes(original: object): {
   named: Readonly<Record<string, JsonObject>>;
 } {
   const named: Record<string, JsonObject> = {};
-  const toNamedRoute = (run: readonly JsonObject[]): JsonObject => {
+  const withGates = durableGateOf(original);
+  const toNamedRoute = (handlers: readonly JsonObject[]): JsonObject => {
+    const run = withGates(handlers);
     const [only, ...more] = run;
     if (only !== undefined && isDivertHandler(only) && more.length === 0) return only;
     const text = JSON.stringify(run);
@@ -82,7 +85,7 @@ export function extractSharedRoutes(original: object): {
     flushRun();
     return { ...route, handle: withOneCall(handle, upstreamSetters[0], toNamedRoute) };
   };
-  return { route: rewriteRoute(original), named };
+  return { route: withGates(rewriteRoute(original)), named };
 }
 
 /**

@@ -29,6 +29,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'logs app': 'logs APP',
   'failover show app': 'failover APP',
   'failover on app': 'failover on APP --plan',
+  'failover durable app': 'failover durable APP on --plan',
   'failover off app': 'failover off APP --plan',
   'backup restore app': 'backup restore APP --yes',
   'backup restore --from': 'backup restore blog --from APP --yes',

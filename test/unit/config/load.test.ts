@@ -85,7 +85,7 @@ describe('loadConfig', () => {
       health: { timeout: 180_000, steady: 2_000, siteInterval: 30_000 },
       cutover: { hold: 30_000, drain: 5_000, queue: 1_000 },
       edge: { trusted: [], proxyProtocol: [], linger: 86_400_000, processes: 200 },
-      replicas: { rebuildAfter: 45_000, concurrency: 3 },
+      replicas: { rebuildAfter: 45_000, concurrency: 3, dailyBudget: 20e9 },
       transfer: { rate: 0 },
       metrics: { enabled: true, host: '127.0.0.1', port: 7702 },
       events: true,

@@ -53,6 +53,7 @@ describe('the Caddy configuration', () => {
               expect.objectContaining({ handle: [expect.objectContaining({ handler: 'headers' })] }),
               expect.objectContaining({ handle: [{ handler: 'vars', covey_stream: '.', covey_poll: '.' }] }),
               expect.objectContaining({ handle: [{ handler: 'vars', covey_poll: '.' }] }),
+              expect.objectContaining({ match: [{ not: [{ method: ['GET', 'HEAD', 'OPTIONS'] }] }] }),
             ],
           },
         ],

@@ -1,7 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, test, vi } from 'vitest';
-import { FAILOVER_STOP_TEXT, FAILOVER_SUSPENSION_TEXTS } from '../../../src/lib/failover-texts.ts';
+import {
+  DURABLE_LIMITS_TEXT,
+  FAILOVER_STOP_TEXT,
+  FAILOVER_SUSPENSION_TEXTS,
+} from '../../../src/lib/failover-texts.ts';
 import { FRENCH } from '../../../web/french.ts';
 
 const webDirectory = new URL('../../../web/', import.meta.url);
@@ -93,7 +97,7 @@ function textsOf(file: string): { keys: string[]; bare: string[] } {
 
 const found = files.map(textsOf);
 /** The texts that the web UI imports from `src`, and translates with `translateTerm`. */
-const importedKeys = [...Object.values(FAILOVER_SUSPENSION_TEXTS), FAILOVER_STOP_TEXT];
+const importedKeys = [...Object.values(FAILOVER_SUSPENSION_TEXTS), FAILOVER_STOP_TEXT, DURABLE_LIMITS_TEXT];
 const usedKeys = new Set([...found.flatMap(({ keys }) => keys), ...importedKeys]);
 
 test('every text of the web UI has a French translation', () => {

@@ -1,6 +1,7 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { CACHE_LABEL } from '../../definition/compose.ts';
 import { unescapeText } from '../../definition/model-text.ts';
+import { DEFAULT_SET_INTERVAL } from '../../definition/schedules.ts';
 import type { SettingsContext } from '../context.ts';
 import { declaredSettings } from '../extension.ts';
 import type { ProjectModel, ProjectService } from '../model.ts';
@@ -74,8 +75,7 @@ export const isWrittenBy = (mounts: readonly ServiceMount[]): boolean =>
 export const runsOnSeveralNodes = ({ labels }: ProjectService): boolean =>
   labels?.['covey.nodes'] !== undefined;
 
-/** With this interval, a replica is at most one minute behind. */
-const REPLICATED_LABELS = { 'covey.replicate': '30s' };
+const REPLICATED_LABELS = { 'covey.replicate': DEFAULT_SET_INTERVAL };
 
 const CACHE_LABELS = { [CACHE_LABEL]: 'true', 'covey.snapshot': 'off' };
 

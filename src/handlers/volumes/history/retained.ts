@@ -1,5 +1,5 @@
 import { referencedVolumes } from '../../../app/claims.ts';
-import { retentionOn } from '../../../app/definition/schedules.ts';
+import { replicationIntervalMs, retentionOn } from '../../../app/definition/schedules.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { appModelOf } from '../../../app/model.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
@@ -18,6 +18,7 @@ import {
   parseSnapshotName,
   type SnapshotName,
 } from '../../../volumes/snapshot-name.ts';
+import { isSupersededBy } from '../../../volumes/superseded.ts';
 import { setRetentionOn } from '../sets/members.ts';
 
 /** An app, and what else determines which of its snapshots are retained. */
@@ -124,7 +125,12 @@ export function selectSnapshotsToFetch(
       // New snapshots would have to sort after one from a clock that was ahead.
       return !mayBecomeCurrent && (snapshot.at ?? 0) / 1000 <= now;
     };
-    const missing = series.filter((each) => !ownNames.has(each.name) && isAllowed(each));
+    const every = setVolumes.includes(volume)
+      ? Math.min(...setVolumes.map((each) => replicationIntervalMs(record, each)))
+      : 0;
+    const missing = series.filter(
+      (each) => !ownNames.has(each.name) && isAllowed(each) && !isSupersededBy(plain, each, every),
+    );
     return inTransferOrder(missing, plain[0]);
   });
 }

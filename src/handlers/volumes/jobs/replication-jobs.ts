@@ -13,6 +13,7 @@ import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { REPLICATION_ID_PREFIX } from '../../../volumes/transfer/priority.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
+import type { CompletedRound, RoundDemand } from '../rounds/demand.ts';
 import { groupsToReplicate, type ReplicationGroup } from '../sets/members.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
 import type { SnapshotSets } from '../sets/snapshot-sets.ts';
@@ -28,7 +29,18 @@ export interface ReplicationJobDeps extends Pick<ClusterContext, 'node' | 'logge
   handOff: SendVolumeToNode;
   /** If absent, every round contacts the slave. */
   idle?: IdleReplicas;
+  /** The rounds of sets that run before their interval has passed. */
+  early?: EarlyRounds;
 }
+
+export interface EarlyRounds extends Required<Pick<JobKind, 'changes'>> {
+  demands: readonly RoundDemand[];
+  /** Is awaited with a member of each set that a round has sent. Never throws. */
+  afterTransfer(volume: string): Promise<void>;
+}
+
+/** The increments of a set that are sent together share the commits of the slave's file system. */
+const CONCURRENT_INCREMENTS = 8;
 
 /** More parallel transfers would only slow each other down. */
 const SINGLE_VOLUME_QUEUE = { failure: 'Cannot replicate the volume', concurrency: 2 };
@@ -52,15 +64,28 @@ const RETRY_MS = { first: 2_000, longest: 60_000 };
 /** The longest delay is short, so that a slave catches up soon after it returns. */
 const SET_RETRY_MS = { ...RETRY_MS, longest: 15_000 };
 
+/** Responses are waiting for the round. */
+const AWAITED_RETRY_MS = { first: 250, longest: 1_000 };
+
 /** Volumes that were never replicated start at random times within this period. */
 const FIRST_RUN_SPREAD_MS = 10_000;
 
 /** A sync time further in the future than this shows that the clock has been set back. */
 const CLOCK_TOLERANCE_MS = 2_000;
 
+interface SentRound extends CompletedRound {
+  /** The time of the state that the slave has, in Unix milliseconds. */
+  at: number;
+  /** Whether that state has all writes from before the round. */
+  isCurrent: boolean;
+}
+
 /** Replicates the groups of one queue from this master to their slaves, each at its own interval. */
 export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QUEUES): JobKind {
   const { node, gate, store, sets, replicas, choose, handOff, idle, logger } = deps;
+  const early = queue === 'sets' ? deps.early : undefined;
+  const demandedAt = (group: ReplicationGroup) =>
+    Math.min(...(early?.demands ?? []).map((each) => each.dueAt(group)));
   /** The start times for single volumes that were never replicated. */
   const firstTimes = new Map<string, number>();
   /** For each app, the time of the last replicated state, and the record's index at that time. */
@@ -71,12 +96,13 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
    * A set is due at once after a deploy, a restart of the peer, or a clock that was set back, and
    * while a snapshot is waiting to be sent. A long freeze postpones the next round.
    */
-  function setDueAt({ app, index, every, volumes, to }: ReplicationGroup): number {
+  function setDueAt(group: ReplicationGroup): number {
+    const { app, index, every, volumes, to } = group;
     if (volumes.some((volume) => replicas.of(volume, to).pending !== null)) return 0;
     const last = lastRounds.get(app);
     if (last?.index !== index || last.at > Date.now()) return 0;
     const restMs = sets.restMs(app);
-    return Math.max(last.at + every, restMs > 0 ? Date.now() + restMs : 0);
+    return Math.max(Math.min(last.at + every, demandedAt(group)), restMs > 0 ? Date.now() + restMs : 0);
   }
 
   /** A single volume follows its stored state, so a deploy or a restart does not make it due. */
@@ -102,7 +128,11 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
     const [volume] = group.volumes;
     if (group.isSet || volume === undefined) {
       const key = JSON.stringify([app, to]);
-      return { key, subject: { app, to }, due: setDueAt(group), retry: SET_RETRY_MS, waitsForLock: false };
+      const job = { key, subject: { app, to }, due: setDueAt(group), waitsForLock: false };
+      // Another version ends the back-off of the rounds that nobody has waited for.
+      return demandedAt(group) === 0
+        ? { ...job, retry: AWAITED_RETRY_MS, version: group.index + 0.5 }
+        : { ...job, retry: SET_RETRY_MS };
     }
     const key = JSON.stringify([app, volume, to]);
     return {
@@ -130,49 +160,80 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
     const { app, volumes, to } = group;
     const { snapshots, at } = chosen;
     const mandate = { app, fence: null, operation: `${REPLICATION_ID_PREFIX}${randomUUID()}` };
-    const transfers = [];
-    for (const volume of volumes) {
+    const sendMember = async (volume: string) => {
       // Status then explains the lag until the snapshot has arrived.
       const onFallback = (error: string) =>
         void logFailedWrite(logger, replicas.recordFailure(volume, to, { at: Date.now(), error }));
       const options = { signal, mandate, snapshot: snapshots[volume], report: () => undefined, onFallback };
-      transfers.push({ volume, ...(await handOff(volume, to, options)) });
+      return { volume, ...(await handOff(volume, to, options)) };
+    };
+    // Initial copies would only slow each other down.
+    const hasParents = volumes.every((volume) => replicas.of(volume, to).snapshot !== null);
+    const batchSize = hasParents ? CONCURRENT_INCREMENTS : 1;
+    const transfers = [];
+    for (let start = 0; start < volumes.length; start += batchSize) {
+      const sending = volumes.slice(start, start + batchSize).map(sendMember);
+      // No transfer may outlive its round.
+      await Promise.allSettled(sending);
+      transfers.push(...(await Promise.all(sending)));
     }
-    for (const [volume, snapshot] of Object.entries(snapshots))
-      await logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot }));
+    await Promise.all(
+      Object.entries(snapshots).map(([volume, snapshot]) =>
+        logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot })),
+      ),
+    );
     idle?.recordTransfer(group);
     const bytes = transfers.reduce((sum, each) => sum + each.bytes, 0);
-    if (bytes === 0) return;
+    if (bytes === 0) return bytes;
     if (group.isSet) logger.debug({ app, to, snapshots, bytes }, 'Replicated the volumes');
     else logger.info({ app, to, ...transfers[0] }, 'Replicated the volume');
+    return bytes;
   }
 
-  /** Returns the time of the state that it has sent, or null if an operation has paused the replication. */
-  async function sendIfAllowed(group: ReplicationGroup, signal: AbortSignal): Promise<number | null> {
+  /** Returns null if an operation has paused the replication. */
+  async function sendIfAllowed(group: ReplicationGroup, signal: AbortSignal): Promise<SentRound | null> {
     const reverts = await gate.pendingReverts(group.app, signal);
     if (reverts === null || (!group.isSet && group.volumes.some((volume) => reverts.includes(volume))))
       return null;
     const lasting = { ...group, volumes: group.volumes.filter((volume) => !reverts.includes(volume)) };
     const chosen = await choose(lasting, signal, reverts);
     if (chosen === null) return null;
-    await send(lasting, chosen, signal);
-    return chosen.at;
+    return { at: chosen.at, bytes: await send(lasting, chosen, signal), isCurrent: !chosen.isResent };
   }
 
-  async function replicateOnce(listed: ReplicationGroup, signal: AbortSignal): Promise<'done' | 'soon'> {
-    const { app, index, to, isSet } = listed;
+  async function replicateOnce(group: ReplicationGroup, signal: AbortSignal): Promise<'done' | 'soon'> {
+    const isEarly = demandedAt(group) < Number.POSITIVE_INFINITY;
+    const ends = (early?.demands ?? []).map((each) => each.begin(group));
+    let round: SentRound | null = null;
+    try {
+      round = await runRound(group, isEarly, signal);
+    } finally {
+      for (const end of ends) await end(round?.isCurrent ? round : null);
+    }
+    if (round === null) return 'soon';
+    lastRounds.set(group.app, { at: round.at, index: group.index });
+    if (round.bytes > 0) await early?.afterTransfer(group.volumes[0] ?? '');
+    return 'done';
+  }
+
+  /** Returns null if an operation has paused the replication. */
+  async function runRound(
+    listed: ReplicationGroup,
+    isEarly: boolean,
+    signal: AbortSignal,
+  ): Promise<SentRound | null> {
+    const { app, to, isSet } = listed;
     const group = isSet ? { ...listed, volumes: await sets.createdVolumes(listed.volumes) } : listed;
     try {
       const mayBeIdle = !isSet || (await maySetBeIdle(group));
-      const idleAt = mayBeIdle && idle ? await idle.confirm(group, signal) : null;
-      const at = idleAt ?? (await sendIfAllowed(group, signal));
-      if (at === null) return 'soon';
-      lastRounds.set(app, { at, index });
-      return 'done';
+      const idleAt = mayBeIdle && idle ? await idle.confirm(group, signal, isEarly) : null;
+      return idleAt === null
+        ? await sendIfAllowed(group, signal)
+        : { at: idleAt, bytes: 0, isCurrent: isEarly };
     } catch (thrown) {
       signal.throwIfAborted();
       // An operation that has started meanwhile may have removed a volume or changed the slave.
-      if ((await gate.pendingReverts(app, signal)) === null) return 'soon';
+      if ((await gate.pendingReverts(app, signal)) === null) return null;
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
       for (const volume of group.volumes)
         await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));
@@ -182,6 +243,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
 
   return {
     ...QUEUES[queue],
+    ...(early && { changes: early.changes }),
     jobs: async (view) => {
       const recordedVolumes = view === prunedFor ? undefined : replicatedVolumesIn(view);
       if (recordedVolumes) await logFailedWrite(logger, replicas.retain(recordedVolumes));
@@ -191,8 +253,8 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
       for (const app of lastRounds.keys()) if (!apps.has(app)) lastRounds.delete(app);
       return Promise.all(
         groups.map(async (group) => ({
-          ...(await scheduleOf(group)),
           version: group.index,
+          ...(await scheduleOf(group)),
           run: (signal: AbortSignal) => replicateOnce(group, signal),
         })),
       );

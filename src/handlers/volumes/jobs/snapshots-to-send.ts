@@ -16,6 +16,8 @@ import type { SnapshotSets } from '../sets/snapshot-sets.ts';
 export interface SnapshotsToSend {
   snapshots: Record<string, string>;
   at: number;
+  /** True if the set is that of a failed round, so that it lacks the writes since. */
+  isResent?: true;
 }
 
 /**
@@ -127,7 +129,7 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
       at = pending.at;
     }
     const dates = new Set(Object.values(snapshots).map((name) => assertSnapshotName(name).at));
-    return dates.size === 1 ? { snapshots, at } : null;
+    return dates.size === 1 ? { snapshots, at, isResent: true } : null;
   }
 
   async function chooseSet(

@@ -78,7 +78,7 @@ export function pendingRevertsOf(
 }
 
 /** Whether another node is becoming the master, so that no replica may supersede the data that it adopts. */
-function isDataLeaving(entry: JournalEntry, node: string): boolean {
+export function isDataLeaving(entry: JournalEntry, node: string): boolean {
   if (!entry.steps.some((step) => step.action.kind === 'adopt' && step.node !== node)) return false;
   const stop = entry.steps.find((step) => step.action.kind === 'stop' && step.node === node);
   // The undo of a move restarts the app here even if the new master is down and cannot undo its steps.

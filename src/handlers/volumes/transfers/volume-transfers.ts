@@ -3,6 +3,7 @@ import type { SendVolumeToNode } from '../../../engine/actions/send.ts';
 import { formatSize } from '../../../lib/bytes.ts';
 import { paceBulkWork } from '../../../lib/cpu-pace.ts';
 import type { Logger } from '../../../lib/logger.ts';
+import { createWatched, type Watched } from '../../../lib/watched.ts';
 import type { RawProtocol } from '../../../rpc/listener.ts';
 import { addressOf } from '../../../rpc/peer-client.ts';
 import { acceptStreams, filesProtocol, openPeerStream, volumeProtocol } from '../../../rpc/streams.ts';
@@ -43,6 +44,8 @@ export interface VolumeTransfers {
   damage: DamagedSnapshots;
   /** Paces images and releases, by the rate limit that all transfers share and by the node's load. */
   pace: RateLimiter;
+  /** Is set to the volume of each snapshot that this node has received. */
+  received: Pick<Watched<string>, 'subscribe'>;
   /** The protocols that the peer's port serves in addition to gRPC. */
   protocols: Record<string, RawProtocol>;
   close(): Promise<void>;
@@ -73,9 +76,13 @@ export async function startVolumeTransfers(deps: {
       return admit(request);
     },
   });
+  const received = createWatched('');
   const acceptor = acceptStreams({
     name: volumeProtocol,
-    handle: (...stream) => withOwnPriority(() => receive(...stream)),
+    handle: async (...stream) => {
+      const { snapshot, bytes } = await withOwnPriority(() => receive(...stream));
+      if (bytes > 0) received.set(assertSnapshotName(snapshot).volume);
+    },
     logger,
   });
   const receiveFiles = createLiveFilesReceiver({ store, guard, admit, logger });
@@ -130,6 +137,7 @@ export async function startVolumeTransfers(deps: {
     pins,
     guard,
     damage,
+    received,
     pace: async (bytes, signal) => {
       await paceBulkWork(signal);
       await pace(bytes, signal);

@@ -130,6 +130,7 @@ it('a record and its releases are written, or deleted, in one transaction', asyn
     'delete covey/failover-tests/shop',
     'delete covey/rehearsals/shop',
     'delete covey/image-ages/shop',
+    'delete covey/durable/shop',
     'delete covey/releases/shop',
     'set covey/known/shop',
     'set covey/left/shop',

@@ -58,7 +58,13 @@ afterEach(() => {
 /** Starts the slave node2. Its master has renewed the lease twice, and `renew` renews it again. */
 async function slave(
   first: MemoryState,
-  options: { failing?: CoveyError[]; journal?: string; isMachineReachable?: boolean; newer?: boolean } = {},
+  options: {
+    failing?: CoveyError[];
+    journal?: string;
+    isMachineReachable?: boolean;
+    newer?: boolean;
+    promise?: string;
+  } = {},
 ) {
   const keys = watchableKeys();
   const memory = mutableMemory(first);
@@ -71,7 +77,11 @@ async function slave(
       watch: keys.watch,
       get: async (key) => {
         const leaseValue = formatLease({ ...lease, counter: options.newer ? 3 : 2 });
-        const value = key === 'covey/lease/node1' ? leaseValue : options.journal;
+        const value = {
+          'covey/lease/node1': leaseValue,
+          'covey/durable/a': options.promise,
+          'covey/journal/a': options.journal,
+        }[key];
         return value === undefined ? undefined : { key, value, modifyIndex: 1, createIndex: 1 };
       },
     },
@@ -124,6 +134,25 @@ describe('a slave', () => {
     await time.runTo(time.now() + 30_000);
     expect(failovers).toEqual(['a from node1, x 2 at 11000']);
     expect(logged).toEqual(['Failing over the app because its master node1 is lost']);
+  });
+
+  it.each([
+    ['{"master":"node1","slave":"node2"}', 1],
+    ['{"master":"node1","slave":"node3"}', 0],
+    ['', 0],
+  ])('of an app with durable writes and the promise `%s` fails over %i times', async (promise, count) => {
+    const goal = { replica: true, failover: true, durable: { strict: false, paths: [], except: [] } };
+    const records = { a: record({ protection_goal: goal }) };
+    const { memory, failovers, logged } = await slave(
+      cluster('alive', { records }),
+      promise ? { promise } : {},
+    );
+    memory.becomes(cluster('failed', { records }));
+    await time.runTo(time.now() + 60_000);
+    expect(failovers).toHaveLength(count);
+    expect(logged).toEqual([
+      expect.stringContaining(count ? 'is lost' : 'may lack some that were confirmed'),
+    ]);
   });
 
   it('does not fail over while the master renews its lease, or after it was alive without renewing', async () => {

@@ -75,6 +75,38 @@ describe('the replication of snapshot sets', () => {
     expect(await row(slave.store)).toBe('one');
   });
 
+  it('gives a failover the set that has arrived since its plan was made', async () => {
+    const { name, store, slave, sets, round, write, row } = await setUpSetReplication();
+    await write('one');
+    await round();
+    const [db = '', files = ''] = await names(store);
+    await write('two');
+    await round();
+    const deps = {
+      store: slave.store,
+      sets,
+      engine: { containers: async () => [] },
+      mounts: { allow: () => {} },
+    };
+    await adoptStep.run(
+      deps as unknown as Parameters<typeof adoptStep.run>[0],
+      {
+        kind: 'adopt',
+        volumes: SET_VOLUMES,
+        snapshots: { db, files },
+        from: '',
+        present: [],
+        areReplicas: true,
+      },
+      {
+        signal: AbortSignal.timeout(30_000),
+        report: () => {},
+        mandate: { app: name, fence: 1, operation: 'o' },
+      },
+    );
+    expect([await row(slave.store), await names(slave.store)]).toEqual(['two', await names(store)]);
+  });
+
   it.each([
     ['continues during a build', 'build', false, 'done', 2],
     ['continues after a stop, whose undo restores no data', 'stop', false, 'done', 2],
