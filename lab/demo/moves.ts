@@ -1,7 +1,6 @@
 import { projectOf } from '../../src/app/identity.ts';
 import type { AppRisk__Output as AppRisk } from '../../src/generated/covey/v1/AppRisk.ts';
 import { formatSize, SIZE_UNITS } from '../../src/lib/bytes.ts';
-import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
 import { expectNotes, type GuestBook, postNote } from './deploys.ts';
 import { covey, expect, measureLongestWait, queryJson, runStep, SITE, until, waitForSite } from './steps.ts';
@@ -43,7 +42,7 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
     return `GET https://${SITE}/ through node3: 200, with the note`;
   });
 
-  await runStep('Write another note and wait up to 30 s for its replication to node1', async () => {
+  await runStep('Write another note and wait for its replication to node1', async () => {
     await until('automatic failover to be ready', riskOf(book), (risk) => risk?.failover === 'automatic');
     const output = await postNote('node3', book, `Hello again at ${new Date().toISOString()}`);
     const writtenAt = Date.now();
@@ -58,41 +57,41 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
     return `${output}; \`covey volume list\` shows a newer replica on node1`;
   });
 
-  const unreplicatedNote = `Written after the replica at ${new Date().toISOString()}`;
+  await runStep('Make each write wait for the replica', async () => {
+    const { exitCode } = await covey('node3', 'failover', 'durable', book.name, 'on', '--wait');
+    expect(exitCode === 0, 'the setting to be accepted');
+    const isReady = (risk?: AppRisk) => risk?.durability === 'active' && risk.failover === 'automatic';
+    await until('durable writes to be active', riskOf(book), isReady);
+    return 'The app has durable writes, and was not restarted.';
+  });
+
   await runStep('Write one more note, then power off node2', async () => {
-    await postNote('node3', book, unreplicatedNote);
+    await postNote('node3', book, `Written just before the power cut at ${new Date().toISOString()}`);
     await kill('node2');
     return 'node2 is off. The demo runs no command to recover the app.';
   });
 
   await runStep('Wait for the automatic failover to the replica on node1', async () => {
     await until('node1 to become the master', riskOf(book), (risk) => risk?.master === 'node1');
-    const replicatedNotes = book.notes.filter((note) => note !== unreplicatedNote);
     await waitForSite('node3');
-    await expectNotes('node3', replicatedNotes);
-    return 'The app runs on node1 with the replicated notes. Later writes are only on node2.';
+    await expectNotes('node3', book.notes);
+    return 'The app runs on node1 with all notes, including the last one.';
   });
 
-  await runStep('Power on node2, which stops its copy of the app and keeps the newer data', async () => {
+  await runStep('Power on node2, which removes its copy of the app', async () => {
     await start('node2');
     await until('node2 to rejoin the cluster', stateOf('node2'), (state) => state === 'alive');
-    const notice = await until(
-      'a notice about the diverged data on node2',
-      async () => {
-        const status = await queryJson<{ details?: Problem[] }>('node3', 'status');
-        return status?.details?.find(({ reason, app }) => reason === 'diverged-data' && app === book.name)
-          ?.message;
-      },
-      (found) => found !== undefined,
+    await until(
+      'node2 to remove the containers',
+      () => exec('node2', ['docker', 'ps', '--all', '--format', '{{.Names}}']),
+      (listed) => listed?.exitCode === 0 && !listed.stdout.includes(projectOf(book.name)),
     );
-    const running = await exec('node2', ['docker', 'ps', '--format', '{{.Names}}']);
-    expect(!running.stdout.includes(projectOf(book.name)), 'the app to run only on node1');
-    return `covey status: ${notice}`;
+    return 'The app runs only on node1.';
   });
 
   await runStep('Check that covey has created a new replica', async () => {
     const risk = await until('a new replica', riskOf(book), (found) => found?.failover === 'automatic');
-    return `${risk?.slave} is the new slave. Another failover would lose at most ${risk?.atRiskSeconds} s of writes.`;
+    return `${risk?.slave} is the new slave. The app would fail over again.`;
   });
 }
 
