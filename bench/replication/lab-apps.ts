@@ -44,6 +44,8 @@ export interface ReplicatedApp {
   /** The directory with the app's files, except for the compose file. */
   files: URL;
   services: object;
+  /** Further flags of the command. */
+  flags?: readonly string[];
   /** The labels of each volume. */
   volumes: Record<string, Record<string, string>>;
 }
@@ -72,11 +74,19 @@ export async function redeployReplicatedApp(app: ReplicatedApp, signal: AbortSig
   await deployFrom(await publish(app), app, signal);
 }
 
-async function deployFrom(url: string, { name, command }: ReplicatedApp, signal: AbortSignal): Promise<void> {
+async function deployFrom(
+  url: string,
+  { name, command, flags = [] }: ReplicatedApp,
+  signal: AbortSignal,
+): Promise<void> {
   const source = command === 'up' ? ['--branch', 'master', '--name', name, '--yes'] : ['master'];
-  await runOnNode(MASTER, ['covey', command, url, ...source, '--master', MASTER, '--slave', SLAVE], {
-    signal,
-  });
+  await runOnNode(
+    MASTER,
+    ['covey', command, url, ...source, ...flags, '--master', MASTER, '--slave', SLAVE],
+    {
+      signal,
+    },
+  );
 }
 
 async function publish({ name, files, services, volumes }: ReplicatedApp): Promise<string> {
