@@ -29,8 +29,8 @@ interface WriteRoundDeps {
   now?: () => number;
 }
 
-/** The metadata that BTRFS writes for each member of a set, on both nodes together. */
-export const BYTES_PER_SNAPSHOT = 1_500_000;
+/** The metadata that BTRFS writes for each member of a set, on both nodes together, as `bench:rounds` measures it. */
+export const BYTES_PER_SNAPSHOT = 2_000_000;
 
 /** Writes that are closer than this belong to one burst. */
 const PAUSE_MS = 1_000;
