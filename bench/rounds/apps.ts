@@ -118,12 +118,14 @@ export async function deployMiniflux(name: string, interval: string | undefined,
     },
   };
   const services = { web, postgres: await postgresService('reader') };
-  const { send } = await deploySite({ name, services, volumes: { postgres: labelsOf(interval) } }, context);
-  const login = { authorization: `Basic ${btoa('operator:operator')}` };
-  const { token } = JSON.parse(
-    await send('POST', '/v1/api-keys', { headers: login, body: '{"description":"bench"}' }),
+  const { project, send } = await deploySite(
+    { name, services, volumes: { postgres: labelsOf(interval) } },
+    context,
   );
-  const headers = { 'x-auth-token': token };
+  // A password would cost a bcrypt hash for each request.
+  const key = "INSERT INTO api_keys (user_id, token, description) VALUES (1, 'bench', 'bench')";
+  await runOnNode(MASTER, ['docker', 'exec', `${project}-postgres-1`, 'psql', '-U', 'reader', '-c', key]);
+  const headers = { 'x-auth-token': 'bench' };
   let titles = 0;
   return {
     read: () => send('GET', '/v1/categories', { headers }),
