@@ -2,10 +2,10 @@
 // has lost. Runs in the lab.
 // Usage: `npm run bench:lost-writes -- [--cuts N]`
 // docs/design/benchmarks.md explains the table that it prints.
-import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import * as lab from '../lab/lab.ts';
 import { retry } from '../src/lib/retry.ts';
+import { sleep, sleepOrThrow } from '../src/lib/sleep.ts';
 import { NODES } from './cutover/app.ts';
 import { markdown } from './markdown.ts';
 import { integerOption, printLine, runOnNode } from './replication/lab-apps.ts';
@@ -107,7 +107,7 @@ async function cutPower(master: string): Promise<void> {
   const via = NODES.findLast((node) => node !== master) ?? master;
   const stop = new AbortController();
   const writing = Promise.all(writers.map((writer) => write(writer, via, stop.signal)));
-  await pause(between(6_000, 13_000), undefined, { signal });
+  await sleepOrThrow(between(6_000, 13_000), signal);
   await lab.kill(master);
   try {
     stop.abort();
@@ -133,7 +133,7 @@ async function write(
   until: AbortSignal,
 ): Promise<Map<string, number>> {
   const confirmed = new Map<string, number>();
-  await pause(Math.random() * Math.min(5_000, pauseMs()));
+  await sleep(Math.random() * Math.min(5_000, pauseMs()));
   while (!until.aborted) {
     const id = `${++lastId}`;
     // A request that the cut has interrupted is not confirmed, so its error does not matter.
@@ -141,7 +141,7 @@ async function write(
       () => confirmed.set(id, performance.now()),
       () => undefined,
     );
-    await pause(pauseMs(), undefined, { signal: until }).catch(() => undefined); // the loop ends after an abort
+    await sleep(pauseMs(), until);
   }
   return confirmed;
 }

@@ -19,7 +19,7 @@ export interface DurableWrites extends RoundDemand {
   /** Returns whether a writing request may reach the app. */
   admits(): boolean;
   state(): Durability;
-  /** Call after each change of the records or the members. */
+  /** Call after each change of the records. */
   review(): void;
 }
 
@@ -145,6 +145,17 @@ export function createDurableWrites(deps: DurableWriteDeps): DurableWrites {
     if (waiters.size > 0) timer = setTimeout(review, REVIEW_INTERVAL_MS).unref();
   }
 
+  /** If Consul does not answer, the round confirms nothing, and its writes wait for the next round. */
+  async function canConfirmWrites(): Promise<boolean> {
+    try {
+      return await deps.isStillReplicated(AbortSignal.timeout(CONSUL_TIMEOUT_MS));
+    } catch (thrown) {
+      const { message } = asCoveyError(thrown);
+      logger.warn({ app }, `Cannot read the record, so this round confirms no write: ${message}`);
+      return false;
+    }
+  }
+
   const hasUncoveredWaiter = () => [...waiters].some(({ isCovered }) => !isCovered);
 
   return {
@@ -192,8 +203,7 @@ export function createDurableWrites(deps: DurableWriteDeps): DurableWrites {
       for (const waiter of covered) waiter.isCovered = true;
       nextProbeAt = startedAt + PROBE_INTERVAL_MS;
       return async (round) => {
-        const signal = AbortSignal.timeout(CONSUL_TIMEOUT_MS);
-        const isUsable = round !== null && (await deps.isStillReplicated(signal).catch(() => false));
+        const isUsable = round !== null && (await canConfirmWrites());
         if (!isUsable) {
           for (const waiter of covered) waiter.isCovered = false;
           if (period === undefined && !settings()?.strict) await record(null);

@@ -49,7 +49,9 @@ export async function followWriteLog(
       const stop = new AbortController();
       // The watch starts before the read, so that no line falls between them.
       const changed = once(watcher, 'change', { signal: AbortSignal.any([signal, stop.signal]) });
-      changed.catch(() => undefined); // awaited below if it matters
+      // If the read finds lines, nothing awaits this promise, and `stop` rejects it. Otherwise, the
+      // `await` below throws the error of the watch.
+      changed.catch(() => undefined);
       let ids: Set<string>;
       try {
         ids = await readNewIds();
