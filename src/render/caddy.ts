@@ -323,15 +323,14 @@ function appMarkers({ name, protectedSites, durable }: CaddyApp, { http }: Caddy
   ];
 }
 
-/** Returns nothing if a log does not apply to exactly the site's hosts, or has no name. */
+/** Returns nothing if a log does not apply to exactly the site's hosts. A bare `log` has the empty name. */
 function accessLoggersMarker(directives: readonly Directive[]): Directive[] {
   const logs = directives.filter(({ name }) => name.text === 'log');
-  const isSelective = ({ args, block = [] }: Directive) =>
-    args.length === 0 || block.some(({ name }) => name.text === 'hostnames' || name.text === 'no_hostname');
+  const isSelective = ({ block = [] }: Directive) =>
+    block.some(({ name }) => name.text === 'hostnames' || name.text === 'no_hostname');
   if (logs.some(isSelective)) return [];
-  return [
-    directive(['vars', ACCESS_LOGGERS_VARIABLE, logs.flatMap(argTexts).map(encodeURIComponent).join(' ')]),
-  ];
+  const names = logs.map((log) => encodeURIComponent(argTexts(log)[0] ?? ''));
+  return [directive(['vars', ACCESS_LOGGERS_VARIABLE, names.join(' ')])];
 }
 
 function bind(socket: string, before: readonly string[] = []): Directive {

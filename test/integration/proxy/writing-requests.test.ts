@@ -31,7 +31,7 @@ let node: Node;
 let server: { close(): Promise<void> };
 
 async function startServer(): Promise<void> {
-  const ask = (question: string, id: string, signal: AbortSignal) =>
+  const ask = (id: string, question: string, signal: AbortSignal) =>
     new Promise<boolean>((answer) => questions.push({ text: `${question} ${id}`, signal, answer }));
   server = await serveDurableWrites(ask, durableWritesSocket(node.run), createLogger({ level: 'silent' }));
 }
@@ -85,6 +85,7 @@ beforeAll(async () => {
     old: [`reverse_proxy ${app}`, {}],
     blog: [`reverse_proxy ${app}`, { settings: {} }],
     logged: [`log {\nformat console\n}\nreverse_proxy ${app}`, { settings: {} }],
+    bare: [`log\nreverse_proxy ${app}`, { settings: {} }],
     shop: [`reverse_proxy ${app}`, durable({ paths: ['/un.subscribe'], except: ['/search'] })],
     bank: [`reverse_proxy ${app}`, durable({ strict: true })],
     php: [`reverse_proxy ${php} {\ntransport fastcgi\n}`, durable()],
@@ -122,8 +123,9 @@ it('reports the writes of apps with settings, and no read', async () => {
   for (const method of ['GET', 'HEAD', 'OPTIONS']) await send(method, 'shop.test/');
   await send('POST', 'old.test/');
   await send('DELETE', 'logged.test/');
+  await send('POST', 'bare.test/');
   await send('POST', 'blog.test/');
-  await vi.waitFor(() => expect(written).toEqual([holdId('logged'), holdId('blog')]), 10_000);
+  await vi.waitFor(() => expect(written).toEqual(['logged', 'bare', 'blog'].map(holdId)), 10_000);
 });
 
 describe('the response to a durable write', () => {

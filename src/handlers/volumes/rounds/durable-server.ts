@@ -6,11 +6,7 @@ import { DURABLE_STATUS, type DurableQuestion } from '../../../proxy/caddy/durab
 import { listenForProxy } from '../../../proxy/socket-server.ts';
 
 /** @param id the app's `holdId` */
-export type AnswerDurableQuestion = (
-  question: DurableQuestion,
-  id: string,
-  signal: AbortSignal,
-) => Promise<boolean>;
+type AnswerDurableQuestion = (id: string, question: DurableQuestion, signal: AbortSignal) => Promise<boolean>;
 
 /**
  * Serves the subrequests that Caddy makes for each writing request of an app with durable writes.
@@ -28,7 +24,7 @@ export function serveDurableWrites(
     if (question !== 'admit' && question !== 'confirm') return void response.writeHead(400).end();
     const disconnected = new AbortController();
     response.once('close', () => disconnected.abort());
-    answer(question, id, disconnected.signal).then(
+    answer(id, question, disconnected.signal).then(
       (isAllowed) => response.writeHead(isAllowed ? DURABLE_STATUS : 503).end(),
       (thrown: unknown) => {
         const { message } = asCoveyError(thrown);

@@ -10,7 +10,7 @@ import { holdId } from '../../../render/haproxy/hold.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import type { Feature } from '../../feature.ts';
 import { askMaster } from './ask-master.ts';
-import { type AnswerDurableQuestion, serveDurableWrites } from './durable-server.ts';
+import { serveDurableWrites } from './durable-server.ts';
 import type { MasterRounds } from './master-rounds.ts';
 import { followWriteLog } from './write-log-reader.ts';
 
@@ -56,8 +56,7 @@ export async function openWritingRequests(deps: WritingRequestDeps): Promise<Wri
   }
 
   // Caddy stops retrying a subrequest when it is reloaded, so this listens before a new peer does that.
-  const answer: AnswerDurableQuestion = (question, id, signal) => handle(id, question, signal);
-  const server = await serveDurableWrites(answer, durableWritesSocket(run), logger);
+  const server = await serveDurableWrites(handle, durableWritesSocket(run), logger);
   return {
     close: server.close,
     WritingRequest: async ({ app, stage }, { signal }) => ({
