@@ -105,7 +105,6 @@ export async function volumesFeature({
   const rounds = createMasterRounds({
     ...cluster,
     gossip,
-    pins,
     gate,
     view: watched.view,
     budget: config.replicas.dailyBudget,

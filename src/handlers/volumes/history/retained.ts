@@ -1,5 +1,5 @@
 import { referencedVolumes } from '../../../app/claims.ts';
-import { replicationIntervalMs, retentionOn } from '../../../app/definition/schedules.ts';
+import { retentionOn } from '../../../app/definition/schedules.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { appModelOf } from '../../../app/model.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
@@ -19,7 +19,7 @@ import {
   type SnapshotName,
 } from '../../../volumes/snapshot-name.ts';
 import { isSupersededBy } from '../../../volumes/superseded.ts';
-import { setRetentionOn } from '../sets/members.ts';
+import { groupIntervalMs, setRetentionOn } from '../sets/members.ts';
 
 /** An app, and what else determines which of its snapshots are retained. */
 export interface HistoryOwner extends NamedRecord {
@@ -125,9 +125,7 @@ export function selectSnapshotsToFetch(
       // New snapshots would have to sort after one from a clock that was ahead.
       return !mayBecomeCurrent && (snapshot.at ?? 0) / 1000 <= now;
     };
-    const every = setVolumes.includes(volume)
-      ? Math.min(...setVolumes.map((each) => replicationIntervalMs(record, each)))
-      : 0;
+    const every = setVolumes.includes(volume) ? groupIntervalMs(record, setVolumes) : 0;
     const missing = series.filter(
       (each) => !ownNames.has(each.name) && isAllowed(each) && !isSupersededBy(plain, each, every),
     );

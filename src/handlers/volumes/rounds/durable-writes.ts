@@ -32,10 +32,10 @@ export interface DurableWriteDeps {
   /** Whether replication may still run. A failover that has started would not use a later set. */
   isStillReplicated(signal: AbortSignal): Promise<boolean>;
   /**
-   * Is called for a waiting response if the app has another master. Returns whether that one has the
-   * writes up to this Unix time, and has confirmed them.
+   * Is called for a waiting response if the app has another master. Returns whether that one has received
+   * all writes of this node, and has confirmed them.
    */
-  confirmAfterMove(respondedAt: number, signal: AbortSignal): Promise<boolean>;
+  confirmAfterMove(signal: AbortSignal): Promise<boolean>;
   promises: PromiseStore;
   onDue(): void;
   onStateChange(): void;
@@ -179,15 +179,12 @@ export function createDurableWrites(deps: DurableWriteDeps): DurableWrites {
       const { promise, resolve } = Promise.withResolvers<boolean>();
       const waiter = { since: performance.now(), isCovered: false, resolve };
       const onAbort = () => settle([waiter], false);
-      const respondedAt = Date.now();
       waiters.add(waiter);
       signal.addEventListener('abort', onAbort);
       if (timer === undefined) review();
       deps.onDue();
       const isConfirmed = await promise.finally(() => signal.removeEventListener('abort', onAbort));
-      return (
-        isConfirmed || (deps.current() === undefined && (await deps.confirmAfterMove(respondedAt, signal)))
-      );
+      return isConfirmed || (deps.current() === undefined && (await deps.confirmAfterMove(signal)));
     },
 
     dueAt({ to }) {

@@ -4,13 +4,13 @@ import { durableOf } from '../../../app/durable.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import type { NodeGossip } from '../../../cluster/node-gossip.ts';
 import { memberStateOf } from '../../../cluster/node-reports.ts';
-import { appIn, type ClusterView, recordOf } from '../../../cluster/view.ts';
+import { appIn, type ClusterView } from '../../../cluster/view.ts';
+import { readJournal } from '../../../engine/journal.ts';
+import { memoizeByObject } from '../../../lib/memoize.ts';
 import { createWatched, type Watched } from '../../../lib/watched.ts';
-import { isReplicationSnapshot } from '../../../volumes/sets.ts';
-import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
-import type { SnapshotPins } from '../../../volumes/transfer/pins.ts';
 import type { EarlyRounds } from '../jobs/replication-jobs.ts';
-import { groupsToReplicate } from '../sets/members.ts';
+import { groupsToReplicate, type ReplicationGroup } from '../sets/members.ts';
+import { committedMoveTargetOf } from '../sets/pending-reverts.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
 import { askMaster } from './ask-master.ts';
 import type { RoundDemand } from './demand.ts';
@@ -35,7 +35,6 @@ export interface MasterRounds extends Omit<EarlyRounds, 'afterTransfer'> {
 interface MasterRoundDeps extends Pick<ClusterContext, 'node' | 'kv' | 'peer' | 'logger'> {
   view: Pick<Watched<ClusterView | undefined>, 'get' | 'subscribe'>;
   gossip: Pick<NodeGossip, 'members'>;
-  pins: Pick<SnapshotPins, 'common'>;
   gate: Pick<ReplicationGate, 'pendingReverts'>;
   /** See `createWriteRounds`. */
   budget: number;
@@ -43,6 +42,11 @@ interface MasterRoundDeps extends Pick<ClusterContext, 'node' | 'kv' | 'peer' | 
   /** Is called when `factsOf` may have changed. */
   onChange(): void;
 }
+
+const setsByApp = memoizeByObject(
+  (groups: readonly ReplicationGroup[]) =>
+    new Map(groups.filter(({ isSet }) => isSet).map((group) => [group.app, group])),
+);
 
 export function createMasterRounds(deps: MasterRoundDeps): MasterRounds {
   const { node, kv, view, gate, logger, onChange } = deps;
@@ -63,20 +67,14 @@ export function createMasterRounds(deps: MasterRoundDeps): MasterRounds {
 
   function groupOf(app: string) {
     const current = view.get();
-    return current && groupsToReplicate(node, current).find((group) => group.isSet && group.app === app);
+    return current && setsByApp(groupsToReplicate(node, current)).get(app);
   }
 
-  /** A move ends with snapshots of its own, which it sends after the app has stopped. A failover has none. */
-  async function confirmAfterMove(app: string, respondedAt: number, signal: AbortSignal): Promise<boolean> {
-    const record = recordOf(view.get(), app);
-    if (record === undefined) return false;
-    const { master, volumes } = record;
-    const wasMoved = (volume: string) =>
-      deps.pins
-        .common(volume, master)
-        .map(assertSnapshotName)
-        .some((each) => !isReplicationSnapshot(each) && (each.at ?? 0) / 1000 > respondedAt);
-    return volumes.every(wasMoved) && askMaster(deps.peer(master), { app, stage: 'confirm' }, signal);
+  /** The journal exists until this node has removed the app's containers. Without it, nothing is confirmed. */
+  async function confirmAfterMove(app: string, signal: AbortSignal): Promise<boolean> {
+    const journal = await readJournal(kv, app, signal);
+    const master = journal && committedMoveTargetOf(journal.entry, node);
+    return master !== undefined && askMaster(deps.peer(master), { app, stage: 'confirm' }, signal);
   }
 
   function durableWritesOf(app: string): DurableWrites | undefined {
@@ -95,7 +93,7 @@ export function createMasterRounds(deps: MasterRoundDeps): MasterRounds {
           );
         },
         isStillReplicated: async (signal) => (await gate.pendingReverts(app, signal)) !== null,
-        confirmAfterMove: (respondedAt, signal) => confirmAfterMove(app, respondedAt, signal),
+        confirmAfterMove: (signal) => confirmAfterMove(app, signal),
         onDue: due.set,
         onStateChange: onChange,
         onConfirmed: (waitedMs) => writes.statisticsOf(app).recordLag(waitedMs),

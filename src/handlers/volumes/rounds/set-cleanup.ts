@@ -1,11 +1,10 @@
-import { replicationIntervalMs } from '../../../app/definition/schedules.ts';
 import { createNodeFilter } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import type { ClusterView } from '../../../cluster/view.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { removeSupersededSets, type SupersededDeps } from '../../../volumes/superseded.ts';
-import { failoverSetVolumesIn } from '../sets/members.ts';
+import { failoverSetVolumesIn, groupIntervalMs } from '../sets/members.ts';
 
 interface SetCleanupDeps extends SupersededDeps, Pick<ClusterContext, 'node' | 'logger'> {
   view: () => ClusterView | undefined;
@@ -24,7 +23,7 @@ export function createSetCleanup(deps: SetCleanupDeps): (volume: string) => Prom
     const volumes = found ? failoverSetVolumesIn(view(), found.name) : [];
     if (found === undefined || volumes.length === 0) return;
     const { name: app, record } = found;
-    const every = Math.min(...volumes.map((each) => replicationIntervalMs(record, each)));
+    const every = groupIntervalMs(record, volumes);
     await locked(app, () => removeSupersededSets(deps, { volumes, every })).catch((thrown: unknown) =>
       logger.warn(
         { app },

@@ -31,6 +31,10 @@ export function failoverSetVolumesIn(view: ClusterView | undefined, app: string)
   return record ? replicatedSetVolumesOf(record) : [];
 }
 
+/** Returns the interval at which these volumes are replicated together, in milliseconds. */
+export const groupIntervalMs = (record: AppRecord, volumes: readonly string[]): number =>
+  Math.min(...volumes.map((volume) => replicationIntervalMs(record, volume)));
+
 /** Volumes that this node periodically replicates together to another node. */
 export interface ReplicationGroup {
   app: string;
@@ -51,10 +55,14 @@ export const groupsToReplicate = createNodeQuery(({ name: app, index, record }, 
   if (record.master !== node || to === null || to === node || replicated.length === 0) return [];
   // A failover must not find a replica with only a part of the imported data.
   if (isSet && record.importing) return [];
-  return (isSet ? [replicated] : replicated.map((volume) => [volume])).map((volumes) => {
-    const every = Math.min(...volumes.map((volume) => replicationIntervalMs(record, volume)));
-    return { app, index, volumes, to, every, isSet };
-  });
+  return (isSet ? [replicated] : replicated.map((volume) => [volume])).map((volumes) => ({
+    app,
+    index,
+    volumes,
+    to,
+    every: groupIntervalMs(record, volumes),
+    isSet,
+  }));
 });
 
 /** Returns the field that a purge request needs for a volume whose snapshots are in sets. */

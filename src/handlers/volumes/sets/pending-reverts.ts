@@ -87,6 +87,15 @@ export function isDataLeaving(entry: JournalEntry, node: string): boolean {
   return !isMove && startedStepsOf(entry).some(({ step }) => ['fence', 'adopt'].includes(step.action.kind));
 }
 
+/**
+ * Returns the new master if the operation has moved the app away from `node` and is committed. That
+ * node has every write that the app has made here. Returns undefined for a failover, which stops nothing.
+ */
+export function committedMoveTargetOf(entry: JournalEntry, node: string): string | undefined {
+  const stop = entry.steps.find((step) => step.action.kind === 'stop' && step.node === node)?.action;
+  return entry.committed && stop?.kind === 'stop' ? stop.movesTo : undefined;
+}
+
 function revertsOfStep(action: Action, result: unknown, volumes: readonly string[]): PendingReverts | null {
   const isOwn = (volume: string) => volumes.includes(volume);
   if (action.kind === 'snapshot') return action.volumes.some(isOwn) ? revertsOfSnapshot(result) : [];

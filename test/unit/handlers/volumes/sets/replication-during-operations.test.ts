@@ -4,6 +4,7 @@ import { planDeploy } from '../../../../../src/engine/planner/deploy.ts';
 import { planRestart, planStart } from '../../../../../src/engine/planner/lifecycle.ts';
 import { planRestore, planRestoreToVolume } from '../../../../../src/engine/planner/restore.ts';
 import { planSnapshot } from '../../../../../src/engine/planner/snapshot.ts';
+import { committedMoveTargetOf } from '../../../../../src/handlers/volumes/sets/pending-reverts.ts';
 import { createReplicationGate } from '../../../../../src/handlers/volumes/sets/replication-gate.ts';
 import { assertSnapshotName, formatSnapshotName } from '../../../../../src/volumes/snapshot-name.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
@@ -142,6 +143,24 @@ describe('replication pauses', () => {
       gateWith(planRestore(onApp), { committed: true, results }).isOpen('shop', signal);
     expect([await isOpen({}), await isOpen({ 'promote@n1': null })]).toEqual([false, true]);
   });
+});
+
+it('only a committed move shows that the new master has every write of the old one', () => {
+  const nodes = { before: APP, after: { ...APP, master: 'n2', slave: 'n1' } };
+  const targetOf = (operation, committed, node = 'n1') =>
+    committedMoveTargetOf(
+      { ...newJournalEntry({ requestId: 'r', coordinator: 'n3', plan: operation }), committed },
+      node,
+    );
+  const [move, failover] = [plan(nodes), planDeploy({ ...input(nodes), data: { from: 'replicas' } })];
+  expect(targetOf(move, true)).toBe('n2');
+  const others = [
+    targetOf(move, false),
+    targetOf(move, true, 'n3'),
+    targetOf(failover, true),
+    targetOf(plan({ before: APP, after: APP }), true),
+  ];
+  expect(others).toEqual([undefined, undefined, undefined, undefined]);
 });
 
 it('replication continues on the old master while only the new one has to undo a move', async () => {
