@@ -14,32 +14,53 @@ import { flushSubvolume } from './flush.ts';
 import { lastVolumeStateOf, newestSnapshotOf, REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
 
+type ComparedStore = Pick<VolumeStore, 'root' | 'volumePath' | 'snapshotPath'>;
+
+/** `commit` replaces the commit of the store. The result is valid for the time of its commit. */
+type ComparisonOptions = BtrfsOptions & { commit?: () => Promise<void> };
+
 /**
  * Whether the live volume is unchanged since `snapshot` was created from it. True is certain, but
  * false is not: a read may change an access time, another snapshot may advance the generation, and
  * a restored volume is always treated as changed. Errors: `not-found`.
- * @param options `commit` replaces the commit of the store. The result is valid for the time of its commit.
  */
-export async function isVolumeUnchangedSince(
-  store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshotPath'>,
+export const isVolumeUnchangedSince = (
+  store: ComparedStore,
   volume: string,
   snapshot: string,
-  options: BtrfsOptions & { commit?: () => Promise<void> } = {},
+  options: ComparisonOptions = {},
+): Promise<boolean> => areVolumesUnchangedSince(store, { [volume]: snapshot }, options);
+
+/**
+ * Like `isVolumeUnchangedSince`, for several volumes. They share one commit, which a change that is
+ * already visible in any of them makes unnecessary.
+ * @param snapshots the snapshot of each volume
+ */
+export async function areVolumesUnchangedSince(
+  store: ComparedStore,
+  snapshots: Readonly<Record<string, string>>,
+  options: ComparisonOptions = {},
 ): Promise<boolean> {
-  const live = () => showSubvolume(store.volumePath(volume), options);
-  const before = await live();
-  const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
-  if (snapshotInfo === null) return false;
-  const matches = (state: Subvolume) => isStateOf(snapshotInfo, state) && hasStateOf(snapshotInfo, state);
-  if (!matches(before)) return false;
-  const hasChanges = () => hasChangesAfter(before.path, snapshotInfo.createdAtGeneration, options);
-  // This spares a busy volume the flush.
-  if (await hasChanges()) return false;
-  await flushSubvolume(store.root, before.path, options);
-  if (await hasChanges()) return false;
+  const pairs: { path: string; snapshotInfo: Subvolume }[] = [];
+  const matches = (snapshotInfo: Subvolume, live: Subvolume) =>
+    isStateOf(snapshotInfo, live) && hasStateOf(snapshotInfo, live);
+  for (const [volume, snapshot] of Object.entries(snapshots)) {
+    const live = await showSubvolume(store.volumePath(volume), options);
+    const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
+    if (snapshotInfo === null || !matches(snapshotInfo, live)) return false;
+    // This spares a busy volume the flush.
+    if (await hasChangesAfter(live.path, snapshotInfo.createdAtGeneration, options)) return false;
+    pairs.push({ path: live.path, snapshotInfo });
+  }
+  for (const { path, snapshotInfo } of pairs) {
+    await flushSubvolume(store.root, path, options);
+    if (await hasChangesAfter(path, snapshotInfo.createdAtGeneration, options)) return false;
+  }
   // A changed mode or time reaches the volume's tree only with a commit.
-  await (options.commit?.() ?? commitTransaction(store.root, options));
-  return matches(await live());
+  if (pairs.length > 0) await (options.commit?.() ?? commitTransaction(store.root, options));
+  for (const { path, snapshotInfo } of pairs)
+    if (!matches(snapshotInfo, await showSubvolume(path, options))) return false;
+  return true;
 }
 
 /**
@@ -47,7 +68,7 @@ export async function isVolumeUnchangedSince(
  * Errors: `not-found`.
  */
 export async function snapshotIfChanged(
-  store: Parameters<typeof isVolumeUnchangedSince>[0] & Pick<VolumeStore, 'newest' | 'snapshot'>,
+  store: ComparedStore & Pick<VolumeStore, 'newest' | 'snapshot'>,
   volume: string,
   options: BtrfsOptions = {},
 ): Promise<string | null> {

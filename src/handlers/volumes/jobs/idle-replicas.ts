@@ -4,7 +4,7 @@ import { publishedFactsOf } from '../../../observed/node-facts.ts';
 import { commitTransaction } from '../../../volumes/btrfs.ts';
 import type { ReplicationStates } from '../../../volumes/replicas.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
-import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
+import { areVolumesUnchangedSince } from '../../../volumes/unchanged.ts';
 import type { ReplicationGroup } from '../sets/members.ts';
 
 type ReplicationRound = Omit<ReplicationGroup, 'app' | 'isSet'>;
@@ -71,16 +71,16 @@ export function createIdleReplicas({
 
     async confirm(round, signal, isEarly = false) {
       let at = Date.now();
-      let committed: Promise<number> | undefined;
       const commit = async () => {
-        committed ??= commitWithin(isEarly ? 0 : round.every / 2, signal);
-        at = Math.min(at, await committed);
+        at = Math.min(at, await commitWithin(isEarly ? 0 : round.every / 2, signal));
       };
+      const snapshots: Record<string, string> = {};
       for (const volume of round.volumes) {
         const snapshot = replicaOf(volume, round);
         if (snapshot === null || !(await store.exists(volume))) return null;
-        if (!(await isVolumeUnchangedSince(store, volume, snapshot, { signal, commit }))) return null;
+        snapshots[volume] = snapshot;
       }
+      if (!(await areVolumesUnchangedSince(store, snapshots, { signal, commit }))) return null;
       for (const volume of round.volumes) replicas.recordStillInSync(volume, round.to, at);
       return at;
     },

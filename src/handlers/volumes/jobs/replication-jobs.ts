@@ -78,6 +78,8 @@ interface SentRound extends CompletedRound {
   at: number;
   /** Whether that state has all writes from before the round. */
   isCurrent: boolean;
+  /** The write of this node's state file, for which no response has to wait. */
+  saving?: Promise<unknown>;
 }
 
 /** Replicates the groups of one queue from this master to their slaves, each at its own interval. */
@@ -177,28 +179,30 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
       await Promise.allSettled(sending);
       transfers.push(...(await Promise.all(sending)));
     }
-    await Promise.all(
+    const saving = Promise.all(
       Object.entries(snapshots).map(([volume, snapshot]) =>
         logFailedWrite(logger, replicas.recordInSync(volume, to, { at, snapshot })),
       ),
     );
     idle?.recordTransfer(group);
     const bytes = transfers.reduce((sum, each) => sum + each.bytes, 0);
-    if (bytes === 0) return bytes;
+    if (bytes === 0) return { bytes, saving };
     if (group.isSet) logger.debug({ app, to, snapshots, bytes }, 'Replicated the volumes');
     else logger.info({ app, to, ...transfers[0] }, 'Replicated the volume');
-    return bytes;
+    return { bytes, saving };
   }
 
   /** Returns null if an operation has paused the replication. */
   async function sendIfAllowed(group: ReplicationGroup, signal: AbortSignal): Promise<SentRound | null> {
-    const reverts = await gate.pendingReverts(group.app, signal);
+    // `choose` passes the gate for every set. Without an operation, that one read is enough.
+    const reverts =
+      group.isSet && gate.isSettled(group.app) ? [] : await gate.pendingReverts(group.app, signal);
     if (reverts === null || (!group.isSet && group.volumes.some((volume) => reverts.includes(volume))))
       return null;
     const lasting = { ...group, volumes: group.volumes.filter((volume) => !reverts.includes(volume)) };
     const chosen = await choose(lasting, signal, reverts);
     if (chosen === null) return null;
-    return { at: chosen.at, bytes: await send(lasting, chosen, signal), isCurrent: !chosen.isResent };
+    return { at: chosen.at, ...(await send(lasting, chosen, signal)), isCurrent: !chosen.isResent };
   }
 
   async function replicateOnce(group: ReplicationGroup, signal: AbortSignal): Promise<'done' | 'soon'> {
@@ -211,6 +215,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
       for (const end of ends) await end(round?.isCurrent ? round : null);
     }
     if (round === null) return 'soon';
+    await round.saving;
     lastRounds.set(group.app, { at: round.at, index: group.index });
     if (round.bytes > 0) await early?.afterTransfer(group.volumes[0] ?? '');
     return 'done';

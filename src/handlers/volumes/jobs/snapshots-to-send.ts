@@ -142,13 +142,14 @@ export function createSnapshotChooser(deps: SnapshotChoiceDeps): ChooseSnapshots
     const at = Date.now();
     const current = isFresh ? null : await sets.findCurrent(app, volumes, { signal });
     const pending = current || isFresh ? null : await findPendingSet(group, signal);
-    if (pending) return pending;
+    if (pending) return (await areLasting(app, {}, reverts, signal)) ? pending : null;
     const options = { signal, isForReplication: true };
     const snapshots = current ?? (await sets.create(app, volumes, options));
     if (!(await areLasting(app, current ? {} : snapshots, reverts, signal))) return null;
+    // The state is written during the transfer. If a crash loses it, the next round creates another set.
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       if (replicas.of(volume, to).snapshot !== snapshot)
-        await logFailedWrite(logger, replicas.recordPending(volume, to, { snapshot, at }));
+        void logFailedWrite(logger, replicas.recordPending(volume, to, { snapshot, at }));
     }
     return { snapshots, at };
   }

@@ -13,7 +13,7 @@ import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
 import { snapshotsOfVolumes } from '../../../volumes/snapshot-list.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../../volumes/store.ts';
-import { isVolumeUnchangedSince } from '../../../volumes/unchanged.ts';
+import { areVolumesUnchangedSince } from '../../../volumes/unchanged.ts';
 import { createFreezeBudget, type FreezeBudget } from './freeze-budget.ts';
 import { setRecordIn } from './members.ts';
 
@@ -170,13 +170,12 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
       );
       const members = newestCompleteSet(all, volumes);
       if (members.length < volumes.length) return null;
-      for (const { volume, name } of members) {
-        if (!(await store.exists(volume))) return null;
-        if (!(await isVolumeUnchangedSince(store, volume, name, { signal }))) return null;
-      }
+      for (const volume of volumes) if (!(await store.exists(volume))) return null;
+      const snapshots = Object.fromEntries(members.map(({ volume, name }) => [volume, name]));
+      if (!(await areVolumesUnchangedSince(store, snapshots, { signal }))) return null;
       // The set equals the live volumes, so its members agree even if it had no freeze.
       recordFreeze(app, null);
-      return Object.fromEntries(members.map(({ volume, name }) => [volume, name]));
+      return snapshots;
     },
 
     check: {
