@@ -459,12 +459,12 @@ export function nextSnapshotStamp(others: Pick<SnapshotName, 'at'>[]): number {
 }
 
 /**
- * Calls `onChange` when a volume or a snapshot is created or removed. An error stops the watch and
- * is passed to `onError`.
+ * Calls `onChange` with the name of each entry that is created or removed in the directories of volumes
+ * and snapshots. An error stops the watch and is passed to `onError`.
  */
 export function watchVolumeStore(
   root: string,
-  { onChange, onError }: { onChange: () => void; onError: (error: Error) => void },
+  { onChange, onError }: { onChange: (name: string) => void; onError: (error: Error) => void },
 ): { close(): void } {
   const watchers: FSWatcher[] = [];
   const close = () => {
@@ -476,7 +476,7 @@ export function watchVolumeStore(
   };
   try {
     for (const directory of ['volumes', 'snapshots'])
-      watchers.push(watch(path.join(root, directory), onChange).on('error', fail));
+      watchers.push(watch(path.join(root, directory), (_, name) => onChange(name ?? '')).on('error', fail));
   } catch (thrown) {
     fail(thrown as Error);
   }

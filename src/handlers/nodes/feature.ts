@@ -60,7 +60,7 @@ export function nodesFeature(
   watched.routes.subscribe(observer.records);
   watched.containers.subscribe(observer.containers);
   watched.clock.subscribe(observer.volumes);
-  volumes.replicationChanges.subscribe(observer.volumes);
+  volumes.replicationChanges.subscribe(observer.replication);
   const onMembers = detectLostServer(node, consul.client.interruptBlockingQueries);
   watched.memory.subscribe(() => onMembers(gossip.members() ?? []));
   const recoveryDeps = { config, consul: consul.client, recovery, view: watched.view.get, logger };

@@ -16,15 +16,22 @@ import { createWatched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
 import type { FactPublisher } from '../../observed/node-facts.ts';
 import type { ReplicationStates } from '../../volumes/replicas.ts';
-import { isOnlyCopy } from '../../volumes/snapshot-name.ts';
+import { isReplicationSnapshot } from '../../volumes/sets.ts';
+import { isOnlyCopy, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { type VolumeStore, watchVolumeStore } from '../../volumes/store.ts';
 import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
+import { isStagingName } from '../../volumes/transfer/staging.ts';
 import { readVolumeOrigins } from '../../volumes/unchanged.ts';
 import { volumeInventory } from '../volumes/index.ts';
 import { createLoadMeter } from './load.ts';
 
 /** The minimum time between two scans of the volume store. */
 const MIN_SCAN_INTERVAL_MS = 200;
+/**
+ * The changes that replication makes are published after a delay, which lets a round finish first, and
+ * then with a rest. An app can have many rounds per second, and every node processes what is published.
+ */
+const REPLICATION_REPORT_MS = { delay: 250, rest: 750 };
 /** The time between two scans if no change is reported. */
 const IDLE_SCAN_INTERVAL_MS = 60_000;
 const CHECKS_INTERVAL_MS = 60_000;
@@ -45,8 +52,10 @@ export interface NodeObserver {
    * node has never read the records.
    */
   records(view: ClusterView | undefined): void;
-  /** Call when the replication state or the clock comparison has changed. */
+  /** Call when the clock comparison has changed. */
   volumes(): void;
+  /** Call when the replication state has changed. It is published within a second. */
+  replication(): void;
   /** Polls the state that triggers no events, until the signal aborts. Never throws. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -192,6 +201,32 @@ export function createNodeObserver(deps: {
     }
   }
 
+  const replication = createWatched<void>(undefined);
+  /** The changes of replication that are not published yet. */
+  let unreported: 'state' | 'snapshots' | undefined;
+
+  function noteReplication(change: 'state' | 'snapshots'): void {
+    if (unreported !== 'snapshots') unreported = change;
+    replication.set();
+  }
+
+  async function reportReplication(signal: AbortSignal): Promise<void> {
+    for await (const _ of replication.changes(signal)) {
+      if (unreported === undefined) continue;
+      await sleep(REPLICATION_REPORT_MS.delay, signal);
+      if (unreported === 'snapshots') volumes.set();
+      else publishVolumes();
+      unreported = undefined;
+      await sleep(REPLICATION_REPORT_MS.rest, signal);
+    }
+  }
+
+  function onStoreChange(name: string): void {
+    const snapshot = parseSnapshotName(name);
+    if (snapshot && isReplicationSnapshot(snapshot)) noteReplication('snapshots');
+    else if (!isStagingName(name)) volumes.set();
+  }
+
   const onError = ({ message }: Error) => logger.warn(`Cannot collect the status of this node: ${message}`);
   const repeat = (intervalMs: number, work: () => Promise<void>, signal: AbortSignal) =>
     poll(work, { intervalMs, reportRepeats: true, onError }, signal);
@@ -238,15 +273,17 @@ export function createNodeObserver(deps: {
       publishServing();
     },
     volumes: publishVolumes,
+    replication: () => noteReplication('state'),
     run: async (signal) => {
       const watching = watchVolumeStore(store.root, {
-        onChange: volumes.set,
+        onChange: onStoreChange,
         onError: ({ message }) =>
           logger.warn(`Cannot watch the volume store, polling it once a minute instead: ${message}`),
       });
       try {
         await Promise.all([
           scanOnChange(signal),
+          reportReplication(signal),
           repeat(IDLE_SCAN_INTERVAL_MS, async () => volumes.set(), signal),
           repeat(LOAD_INTERVAL_MS, publishLoad, signal),
           repeat(MEMBERS_INTERVAL_MS, () => pollQuorumMembers(signal), signal),

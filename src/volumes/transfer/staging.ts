@@ -23,6 +23,8 @@ export interface SnapshotStaging extends AsyncDisposable {
 /** The leading dot excludes the directory from every list of snapshots. */
 const PREFIX = '.incoming-';
 
+export const isStagingName = (name: string): boolean => name.startsWith(PREFIX);
+
 export async function openSnapshotStaging(
   store: StagingStore,
   log: { warn(fields: object, message: string): void },
@@ -85,7 +87,7 @@ export async function sweepSnapshotStaging(
 /** Returns the paths of all staging directories: those of running transfers, and leftovers. */
 export async function listStagingDirectories(store: Pick<StagingStore, 'root'>): Promise<string[]> {
   const snapshots = path.join(store.root, 'snapshots');
-  const names = (await readdir(snapshots)).filter((name) => name.startsWith(PREFIX));
+  const names = (await readdir(snapshots)).filter(isStagingName);
   return names.map((name) => path.join(snapshots, name));
 }
 

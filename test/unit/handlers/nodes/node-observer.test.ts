@@ -233,6 +233,21 @@ it('updates the volume facts for new records or replication state without scanni
   expect(scans()).toBe(before);
 });
 
+it('publishes many rounds of replication together, after the first of them', async () => {
+  const { observing, published, scans, replicated } = start();
+  observing.records(view);
+  await eventually(() => expect(published().volumes).toMatchObject([{ replicatedAt: 5 }]));
+  replicated.at = 6;
+  observing.replication();
+  expect(published().volumes).toMatchObject([{ replicatedAt: 5 }]);
+  await eventually(() => expect(published().volumes).toMatchObject([{ replicatedAt: 6 }]));
+  const before = scans();
+  replicated.at = 7;
+  await mkdir(path.join(root, 'snapshots/shop_db@2026-01-01T00:00:00.010000'));
+  await eventually(() => expect(published().volumes).toMatchObject([{ replicatedAt: 7 }]));
+  expect(scans()).toBe(before + 1);
+});
+
 it('publishes the load', async () => {
   const { published } = start();
   await eventually(() => expect(published().load?.storeBytes).toBeGreaterThan(0));
