@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CoveyError } from '../lib/errors.ts';
-import { createCoprocess, createCoprocessPool } from './coprocess.ts';
+import { createCoprocess, createCoprocessPool, NO_TIMEOUT_MS } from './coprocess.ts';
 
 /** The BTRFS metadata of a subvolume. UUIDs are in lower case, with dashes. */
 export interface SubvolumeMetadata {
@@ -61,13 +61,11 @@ interface IoctlResults {
 
 const PROGRAM = fileURLToPath(new URL('./btrfs-ioctl.pl', import.meta.url));
 
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
-
 const queries = createCoprocess('perl', [PROGRAM]);
 /** These can take seconds, and must not delay the queries or each other. */
 const changes = createCoprocessPool('perl', [PROGRAM]);
 /** A process that hangs in the kernel cannot be killed, so a timeout would only add more of them. */
-const probes = createCoprocess('perl', [PROGRAM], LONGEST_TIMER_MS);
+const probes = createCoprocess('perl', [PROGRAM], NO_TIMEOUT_MS);
 const CHANGE_LABELS: Partial<Record<keyof IoctlResults, string>> = {
   snapshot: 'Creating a snapshot in',
   flush: 'Flushing',

@@ -24,6 +24,9 @@ type Program = ReturnType<typeof startProgram>;
 
 const TIMEOUT_MS = 300_000;
 
+/** The longest delay of a timer, which is almost 25 days. */
+export const NO_TIMEOUT_MS = 2 ** 31 - 1;
+
 /** This is longer than the default interval of replication, which therefore starts no process. */
 const IDLE_MS = 60_000;
 
@@ -40,23 +43,48 @@ export function createCoprocess(file: string, args: readonly string[], timeoutMs
   };
 }
 
-/** Like `createCoprocess`, but each concurrent request has its own process. Idle processes exit. */
-export function createCoprocessPool(file: string, args: readonly string[], idleMs = IDLE_MS): Coprocess {
+/** The exclusive use of one process of a pool. A request that fails discards the process. */
+interface CoprocessSession {
+  request: Coprocess;
+  /** Returns the process to the pool. */
+  release(): void;
+  /** Closes the input of the process. */
+  discard(): void;
+}
+
+/** Returns a function that provides an idle process of the program, or a new one. Idle processes exit. */
+export function createCoprocessSessions(
+  file: string,
+  args: readonly string[],
+  { idleMs = IDLE_MS, timeoutMs = TIMEOUT_MS } = {},
+): () => CoprocessSession {
   const idle: { program: Program; timer: NodeJS.Timeout }[] = [];
-  return async (line, options) => {
-    if (options.signal?.aborted) throw abortError(options.signal, options.label);
+  return () => {
     const reused = idle.pop();
     clearTimeout(reused?.timer);
     const program = reused?.program.isAlive() ? reused.program : startProgram(file, args);
-    try {
-      const response = await request(program, line, options, TIMEOUT_MS);
-      idle.push({ program, timer: setTimeout(program.close, idleMs).unref() });
-      return response;
-    } catch (thrown) {
-      // After an abort, the program is still busy.
-      program.close();
-      throw thrown;
-    }
+    return {
+      request: (line, options) =>
+        request(program, line, options, timeoutMs).catch((thrown: unknown) => {
+          // After an abort, the program is still busy.
+          program.close();
+          throw thrown;
+        }),
+      release: () => void idle.push({ program, timer: setTimeout(program.close, idleMs).unref() }),
+      discard: program.close,
+    };
+  };
+}
+
+/** Like `createCoprocess`, but each concurrent request has its own process. */
+export function createCoprocessPool(file: string, args: readonly string[], idleMs = IDLE_MS): Coprocess {
+  const openSession = createCoprocessSessions(file, args, { idleMs });
+  return async (line, options) => {
+    if (options.signal?.aborted) throw abortError(options.signal, options.label);
+    const session = openSession();
+    const response = await session.request(line, options);
+    session.release();
+    return response;
   };
 }
 
@@ -72,6 +100,7 @@ async function request(
   // Only this timer keeps the event loop alive, so an idle program never prevents an exit.
   const timer = setTimeout(() => program.stop((each) => commandTimeout(each, timeoutMs)), timeoutMs);
   try {
+    if (!program.isAlive()) throw new CoveyError('failed', `${label} failed: its helper process has exited.`);
     program.send(line, { label, resolve, reject });
     return await promise;
   } finally {

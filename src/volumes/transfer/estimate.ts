@@ -1,12 +1,13 @@
+import { streamCommandOutput } from '../../lib/command.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { VolumeStore } from '../store.ts';
-import { startBtrfsFindNew } from './btrfs-process.ts';
 import {
   filterUnmodifiedSnapshots,
   listParentCandidates,
   MAX_PARENT_CANDIDATES,
   snapshotIdentityOf,
 } from './parents.ts';
+import { transferEnvironment } from './priority.ts';
 
 /**
  * Estimates the length of the `btrfs send` stream for `snapshot`, in bytes. It adds up all extents,
@@ -117,9 +118,11 @@ export async function listExtents(
   signal: AbortSignal,
   onExtent: ExtentListener,
 ): Promise<void> {
-  const child = startBtrfsFindNew(snapshot, generation, signal);
-  child.stream.setEncoding('latin1').on('data', createExtentReader(onExtent));
-  await child.done;
+  const args = ['subvolume', 'find-new', snapshot, `${generation}`];
+  const options = { signal, label: 'btrfs find-new', env: transferEnvironment() };
+  const read = createExtentReader(onExtent);
+  for await (const chunk of streamCommandOutput('btrfs', args, options))
+    read(Buffer.from(chunk).toString('latin1'));
 }
 
 const EXTENT =

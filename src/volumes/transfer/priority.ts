@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { backgroundEnvironment, baseEnvironment } from '../../lib/command.ts';
+import { backgroundEnvironment } from '../../lib/command.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { RateLimiter } from './rate-limiter.ts';
 
@@ -21,11 +21,9 @@ export function yieldToApps(): void {
 export const isScheduledReplication = (mandate: { fence: number | null; operation: string }): boolean =>
   mandate.fence === null && mandate.operation.startsWith(REPLICATION_ID_PREFIX);
 
-/** Returns the environment for a btrfs command of the calling transfer. */
-export const transferEnvironment = (): Record<string, string> => ({
-  ...baseEnvironment,
-  ...(currentTransfer.getStore()?.yields && backgroundEnvironment),
-});
+/** Returns the variables to add for a btrfs command of the calling transfer. */
+export const transferEnvironment = (): Readonly<Record<string, string>> =>
+  currentTransfer.getStore()?.yields ? backgroundEnvironment : {};
 
 /** Lets the background transfers of a node give way to its replications and operations. */
 export interface TransferPriority {

@@ -263,10 +263,9 @@ async function receiveStream(
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
-  // The sender starts its process while this node starts its own. Do not await anything before
-  // `link.receive`, because the link rejects data that has no destination.
+  const child = await startBtrfsReceive(directory, signal);
+  // Do not await anything before `link.receive`, because the link rejects data that has no destination.
   answer();
-  const child = startBtrfsReceive(directory, signal);
   const into = disablesCopyOnWrite ? withoutCopyOnWrite(directory, child.stream, signal) : child.stream;
   const earlyExit = child.done.then(() => {
     throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');

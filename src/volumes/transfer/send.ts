@@ -275,7 +275,7 @@ async function sendStream(
 ): Promise<number> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
-  const child = startBtrfsSend(from, parent, version, signal);
+  const child = await startBtrfsSend(from, parent, version, signal);
   let bytes = 0;
   try {
     const onBytes = (count: number) => {

@@ -135,6 +135,16 @@ describe.each(VERSIONS)('cgroup v$version', ({ version, cpu, io, memory, members
     expect(await readNumber(cpu(normal, 'cgroup.procs'))).toBe(13);
   });
 
+  it("leaves the launcher in the peer's cgroup, so that its commands are moved like the others", async () => {
+    const cgroup = await addService(10, 'peer');
+    await addProcess(11, cgroup, { parent: 10 });
+    await addProcess(12, cgroup, { parent: 11 });
+    await write('proc/12', { cmdline: 'perl\0/app/src/volumes/launcher.pl\0' });
+    await addCgroup('/system.slice/covey-normal');
+    await adjust();
+    expect(await readNumber(cpu('/system.slice/covey-normal', 'cgroup.procs'))).toBe(0);
+  });
+
   it.each([
     ['the systemd driver', `/system.slice/system.slice:docker:${STEP}`, ''],
     ['the cgroupfs driver', '/docker/buildkit', `/${STEP}`],

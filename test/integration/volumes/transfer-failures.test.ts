@@ -227,7 +227,7 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
       let bytes = 0;
       for (let i = 0; i < count; i++) {
         const again = i === 0 ? snapshot : await one.store.snapshot('db');
-        const child = startBtrfsSend(one.store.snapshotPath(again), null, 1, link.signal);
+        const child = await startBtrfsSend(one.store.snapshotPath(again), null, 1, link.signal);
         await link.sendAll(child.stream, (chunkBytes) => {
           bytes += chunkBytes;
         });
