@@ -117,19 +117,22 @@ export interface StreamAcceptor {
  * `handle` must check the caller's role and report errors to the other side. Its errors are only
  * logged.
  */
-export function acceptStreams(options: {
+export function acceptStreams<Outcome>(options: {
   name: string;
-  handle: (socket: TLSSocket, caller: Caller, signal: AbortSignal) => Promise<unknown>;
+  handle: (socket: TLSSocket, caller: Caller, signal: AbortSignal) => Promise<Outcome>;
+  /** Selects the streams that are too frequent to be logged at the level `info`. */
+  isRoutine?: (outcome: Outcome) => boolean;
   logger: Logger;
 }): StreamAcceptor {
-  const { name, handle, logger } = options;
+  const { name, handle, isRoutine, logger } = options;
   const closing = new AbortController();
   const running = new Set<Promise<void>>();
 
   async function run(socket: TLSSocket, caller: Caller): Promise<void> {
     try {
       const outcome = await handle(socket, caller, closing.signal);
-      logger.info({ stream: name, from: caller.name, outcome }, 'An incoming data stream finished');
+      const level = isRoutine?.(outcome) ? 'debug' : 'info';
+      logger[level]({ stream: name, from: caller.name, outcome }, 'An incoming data stream finished');
     } catch (thrown) {
       const error = asCoveyError(thrown);
       const level = error.code === 'internal' ? 'error' : 'warn';

@@ -9,6 +9,7 @@ import { addressOf } from '../../../rpc/peer-client.ts';
 import { acceptStreams, filesProtocol, openPeerStream, volumeProtocol } from '../../../rpc/streams.ts';
 import type { TlsMaterial } from '../../../rpc/tls.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
+import { isReplicationSnapshot } from '../../../volumes/sets.ts';
 import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { type DamagedSnapshots, openDamagedSnapshots } from '../../../volumes/transfer/damage.ts';
@@ -80,9 +81,12 @@ export async function startVolumeTransfers(deps: {
   const acceptor = acceptStreams({
     name: volumeProtocol,
     handle: async (...stream) => {
-      const { snapshot, bytes } = await withOwnPriority(() => receive(...stream));
-      if (bytes > 0) received.set(assertSnapshotName(snapshot).volume);
+      const outcome = await withOwnPriority(() => receive(...stream));
+      if (outcome.bytes > 0) received.set(assertSnapshotName(outcome.snapshot).volume);
+      return outcome;
     },
+    isRoutine: ({ snapshot, parent, bytes }) =>
+      isReplicationSnapshot(assertSnapshotName(snapshot)) && (parent !== null || bytes === 0),
     logger,
   });
   const receiveFiles = createLiveFilesReceiver({ store, guard, admit, logger });
