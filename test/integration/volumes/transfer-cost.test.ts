@@ -16,24 +16,27 @@ import {
 
 useStores();
 
-/** Returns a function that counts the processes with this argument that were started since now. */
-function watchProcesses(): (argument: string) => number {
+/** Returns a function that lists the programs that this process has started since its last call, except helpers. */
+function watchProcesses(): () => string[] {
   const started: ChildProcess[] = [];
   const record = (message: unknown) => started.push((message as { process: ChildProcess }).process);
   subscribe('child_process', record);
   cleanup.add(() => unsubscribe('child_process', record));
-  return (argument) => started.filter(({ spawnargs }) => spawnargs.includes(argument)).length;
+  return () =>
+    started
+      .splice(0)
+      .map(({ spawnfile }) => spawnfile)
+      .filter((file) => file !== 'perl');
 }
 
-it('reads the copy-on-write attributes without starting a process', async () => {
+it('does not fork the peer for an increment, not even to read the copy-on-write attributes', async () => {
   const { one, two } = await startPair();
   await one.store.create('db', { copyOnWrite: false });
-  await handOver(one, two);
+  const started = watchProcesses();
   const { snapshot } = await handOver(one, two);
-  const count = watchProcesses();
+  expect(started()).toContain('chattr');
   expect(await handOver(one, two)).toMatchObject({ parent: snapshot });
-  expect(count('lsattr')).toBe(0);
-  expect(count('send')).toBe(1);
+  expect(started()).toEqual([]);
 });
 
 it('estimates an increment only after it has run for a second', async () => {
