@@ -2,6 +2,8 @@
 #   GET /release  returns the name of the release
 #   POST /notes   appends a line to the notes
 #   GET /notes    returns all notes
+#   POST /late    like POST /notes, but waits until the server is stopped
+#   GET /late     returns the number of those requests
 #   GET /round    returns the variable ROUND
 #   GET /peer     returns the request's host and the headers that identify the client
 # With STORE=HOST:PORT, that server has the notes. With UNSYNCED, a note is confirmed before it is on the disk.
@@ -10,7 +12,14 @@ use warnings;
 use IO::Socket::INET;
 
 my $notes = '/data/notes';
-$SIG{TERM} = $SIG{INT} = sub { exit 0 };
+my @late;
+$SIG{TERM} = $SIG{INT} = sub {
+    for (@late) {
+        append_note($_->{text});
+        respond($_->{client}, '201 Created', "$_->{text}\n");
+    }
+    exit 0;
+};
 $SIG{PIPE} = 'IGNORE';
 
 sub slurp {
@@ -18,6 +27,20 @@ sub slurp {
     open my $file, '<', $path or return '';
     local $/;
     return scalar <$file>;
+}
+
+sub append_note {
+    my ($text) = @_;
+    open my $file, '>>', $notes or die "$notes: $!";
+    print {$file} "$text\n";
+    $file->flush && $file->sync or die "$notes: $!" unless $ENV{UNSYNCED};
+    close $file or die "$notes: $!";
+}
+
+sub respond {
+    my ($client, $status, $body) = @_;
+    print {$client} "HTTP/1.1 $status\r\nContent-Length: " . length($body) . "\r\nConnection: close\r\n\r\n$body";
+    close $client;
 }
 
 my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 64, ReuseAddr => 1) or die "listen: $!";
@@ -40,12 +63,15 @@ while (my $client = $server->accept) {
     }
     elsif ($method eq 'POST' && $path eq '/notes') {
         read $client, my $text, $headers{'content-length'} || 0;
-        open my $file, '>>', $notes or die "$notes: $!";
-        print {$file} "$text\n";
-        $file->flush && $file->sync or die "$notes: $!" unless $ENV{UNSYNCED};
-        close $file or die "$notes: $!";
+        append_note($text);
         ($status, $body) = ('201 Created', "$text\n");
     }
+    elsif ($method eq 'POST' && $path eq '/late') {
+        read $client, my $text, $headers{'content-length'} || 0;
+        push @late, { client => $client, text => $text };
+        next;
+    }
+    elsif ($path eq '/late')    { ($status, $body) = ('200 OK', scalar @late) }
     elsif ($path eq '/notes')   { ($status, $body) = ('200 OK', slurp($notes)) }
     elsif ($path eq '/release') { ($status, $body) = ('200 OK', slurp('/srv/release')) }
     elsif ($path eq '/round')   { ($status, $body) = ('200 OK', $ENV{ROUND} // '') }
@@ -53,6 +79,5 @@ while (my $client = $server->accept) {
         $status = '200 OK';
         $body = join '', map { "$_: " . ($headers{$_} // '') . "\n" } qw(host x-forwarded-for x-forwarded-proto x-real-ip);
     }
-    print {$client} "HTTP/1.1 $status\r\nContent-Length: " . length($body) . "\r\nConnection: close\r\n\r\n$body";
-    close $client;
+    respond($client, $status, $body);
 }

@@ -1,7 +1,11 @@
 // An app that never syncs is replicated right after a write, and then gets durable writes. The tests run in order.
+import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { stallDisk } from '../../../lab/degrade.ts';
 import * as lab from '../../../lab/lab.ts';
+import { UNPROMISED_REPLICA } from '../../../src/lease/decision.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { eventually, must, type NodeName, requestVia, rootCertificate, runOn } from '../../e2e/support.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { ON_NODES, useProject } from './use-project.ts';
@@ -139,6 +143,47 @@ it('fails no write during a deploy, a restart of both peers and a move', async (
   expect((await setsOn('node2')).length).toBeLessThan(40);
 });
 
+it('confirms the write of a request that ends only when a move stops the app', async () => {
+  const request = { host: HOST, path: '/late', ca, within: 60_000 };
+  const late = requestVia(GATEWAY, { ...request, form: { text: 'lastwords' } });
+  await eventually(
+    () => requestVia(GATEWAY, request),
+    ({ body }) => body === '1',
+  );
+  await project.covey('move', APP, '--to', 'node2', '--wait');
+  expect((await late).status).toBe(201);
+  expect((await send()).body).toContain('lastwords');
+  await project.covey('move', APP, '--to', 'node1', '--wait');
+});
+
+it('fails no write during a change of the slave and a restore', async () => {
+  const changed = await whileWriting(() =>
+    project.covey('move', APP, '--to', 'node1', '--replica', 'node3', '--wait'),
+  );
+  await waitUntilActive();
+  expect([changed.failures, missingFrom(await replicaOn('node3'), changed.confirmed)]).toEqual([[], []]);
+  await project.covey('move', APP, '--to', 'node1', '--replica', 'node2', '--wait');
+  await waitUntilActive();
+  const restored = await whileWriting(() => project.covey('snapshot', 'restore', APP, '--yes', '--wait'));
+  expect(restored.failures).toEqual([]);
+  const { text } = await write();
+  expect(await replicaOn('node2')).toBe((await send()).body);
+  expect(await replicaOn('node2')).toContain(text);
+});
+
+it.each([
+  ['slows writes down', 6_000, false],
+  ['suspends the promise', 15_000, true],
+])('%s, and fails none, while the disk of the slave stalls for %i ms', async (_, ms, isSuspended) => {
+  await waitUntilActive();
+  const since = new Date().toISOString();
+  const { confirmed, failures } = await whileWriting(() => stallDisk('node2', ms));
+  expect(failures).toEqual([]);
+  expect((await readLog('node1', { since })).includes('confirmed without it')).toBe(isSuspended);
+  await waitUntilActive();
+  expect(missingFrom(await replicaOn('node2'), confirmed)).toEqual([]);
+});
+
 it('suspends the promise visibly while the slave is gone, and resumes it afterwards', async () => {
   await must('node2', 'docker', 'stop', 'covey-peer');
   const { text, status } = await write();
@@ -178,4 +223,46 @@ it('loses no confirmed write in a power cut', async () => {
     await lab.start('node1');
   }
   await waitUntilActive();
+});
+
+it('does not fail over while the promise is suspended, so the master returns with every write', async () => {
+  await project.covey('move', APP, '--to', 'node1', '--replica', 'node2', '--wait');
+  await waitUntilActive();
+  const since = new Date().toISOString();
+  const stalling = stallDisk('node2', 20_000);
+  await eventually(
+    () => write().then(promiseInConsul),
+    (promise) => promise === '',
+  );
+  const { text, status } = await write();
+  // The app never syncs, so the power cut would lose the write on any server.
+  await must('node1', 'sync', '--file-system', SNAPSHOTS);
+  try {
+    await Promise.all([lab.kill('node1'), stalling]);
+    await eventually(
+      () => readLog('node2', { since }),
+      (log) => log.includes(UNPROMISED_REPLICA),
+      120_000,
+      1_000,
+    );
+    expect([status, (await loadStatus()).risk.master]).toEqual([201, 'node1']);
+  } finally {
+    await lab.start('node1');
+  }
+  await eventually(
+    () => send(undefined, 5_000),
+    ({ body }) => body.includes(text),
+    120_000,
+  );
+  await waitUntilActive();
+});
+
+it('confirms a large upload only after the slave has all of it', async () => {
+  const upload = { host: HOST, path: '/notes', ca, body: randomBytes(200_000_000), within: 60_000 };
+  expect((await requestVia(GATEWAY, upload)).status).toBe(201);
+  const newest = `${SNAPSHOTS}/${(await setsOn('node2')).at(-1)}/notes`;
+  const digestOn = async (node: NodeName, file: string) => (await must(node, 'sha256sum', file)).slice(0, 64);
+  expect(await digestOn('node2', newest)).toBe(
+    await digestOn('node1', `${SNAPSHOTS}/../volumes/${APP}_data/notes`),
+  );
 });
