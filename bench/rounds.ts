@@ -25,6 +25,8 @@ const rounds = integerOption('rounds', values.rounds, 1, 30);
 /** A write starts no round with any other interval than the default. */
 const SCHEDULE_ONLY = '31s';
 const SINGLE_WRITES = 8;
+/** About as many sets as the default retention keeps of an app that has run for a year. */
+const RETAINED_SETS = 70;
 /** Longer than the wait for the round that follows a durable write. */
 const BETWEEN_WRITES_MS = 2_000;
 
@@ -160,11 +162,14 @@ async function measureDurable(context: BenchContext): Promise<void> {
     for (const { once } of bare) totalMs += await once();
     return totalMs;
   };
-  const [plain, durable] = await inMode(() => medianOf(() => timeOf(() => write(site))));
-  const bareRounds: number[] = [];
-  for (let round = 0; round < rounds; round++) bareRounds.push(await medianOf(bareRound));
-  const added = durable.map((time, index) => time - (plain[index] ?? Number.NaN));
-  report('Durable: added latency of a single write, against a bare round', bareRounds, added, 'ms');
+  const measureLatency = async (subject: string) => {
+    const [plain, durable] = await inMode(() => medianOf(() => timeOf(() => write(site))));
+    const bareRounds: number[] = [];
+    for (let round = 0; round < rounds; round++) bareRounds.push(await medianOf(bareRound));
+    const added = durable.map((time, index) => time - (plain[index] ?? Number.NaN));
+    report(`Durable: added latency of ${subject}, against a bare round`, bareRounds, added, 'ms');
+  };
+  await measureLatency('a single write');
   const rateOf = async (clients: number, send: () => Promise<unknown>) =>
     (await load(clients, durationMs / 3, send)).rate;
   for (const clients of [1, 32, 256])
@@ -178,6 +183,11 @@ async function measureDurable(context: BenchContext): Promise<void> {
     ...(await inMode(() => rateOf(8, () => site.send('GET', '/')))),
     'per second',
   );
+  for (let index = 0; index < RETAINED_SETS; index++) {
+    await write(site);
+    await runOnNode(MASTER, ['covey', 'snapshot', 'create', site.name, '--wait']);
+  }
+  await measureLatency(`a write after ${RETAINED_SETS} more snapshots`);
 }
 
 const PARTS = { default: measureDefault, bytes: measureBytes, durable: measureDurable };
