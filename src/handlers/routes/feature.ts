@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { MAINTENANCE_PREFIX } from '../../app/keys.ts';
 import { proxySteps } from '../../engine/actions/table.ts';
-import { siteAccessSocket } from '../../proxy/caddy/protection.ts';
+import { siteAccessSocket } from '../../proxy/caddy/access-subrequest.ts';
 import type { AccessFeature } from '../access/index.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ReleasesFeature } from '../releases/index.ts';

@@ -12,16 +12,11 @@ import {
 import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
+import { accessCheckRoute, stripCredentialsRoutes } from './access-subrequest.ts';
 import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
 import { isDurableHandler } from './durable.ts';
 import { isOffloaded } from './offloaded.ts';
-import {
-  accessCheckRoute,
-  isAdmitted,
-  isProtectedSitesHandler,
-  protectionMarkerRoutes,
-  stripCredentialsRoutes,
-} from './protection.ts';
+import { isAdmitted, isProtectedSitesHandler, protectionMarkerRoutes } from './protection.ts';
 import { isAccessLoggersHandler, withWriteLogging } from './write-log.ts';
 
 /** The directories that the routes for request holding use. */

@@ -1,45 +1,9 @@
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
-import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
-import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import { EVERY_SITE, PROTECTED_SITES_VARIABLE, splitProtectedSite } from '../../render/protection.ts';
-import type { ConditionalRoute } from './conditional-route.ts';
-
-/** Returns the socket on which the peer decides whether a request may reach a protected site. */
-export const siteAccessSocket = (run: string): string => `${run}/site-access.sock`;
-
-/** The headers in which Caddy describes the original request to the peer. */
-export const ACCESS_REQUEST_HEADERS = {
-  /** The `holdId` of the site's app. */
-  app: 'covey-app',
-  host: 'covey-host',
-  method: 'covey-method',
-  uri: 'covey-uri',
-  client: 'covey-client',
-  /** The X-Forwarded-For header as it has arrived. */
-  forwardedFor: 'covey-forwarded-for',
-} as const;
-
-/**
- * The subrequest's path has both ends of the client's connection. A client could forge a header for
- * them while Caddy still has the configuration of an older peer, which does not overwrite that header.
- */
-const ACCESS_REQUEST_URI = '/{http.request.remote}/{http.request.local}?';
-
-/** The peer's responses that let a request continue. Caddy sends any other one to the client. */
-export const ACCESS_STATUS = {
-  admit: 204,
-  /** The Authorization header has a covey credential, so the app must not receive it. */
-  admitWithoutAuthorization: 205,
-  /** The app receives the request, and the client only the status of the response. */
-  healthCheck: 202,
-} as const;
-
-/** The names of covey's cookies at a site contain this text. */
-export const ACCESS_COOKIE_PREFIX = 'covey-access-';
 
 /** The Caddy variable that is `pending` from the start of a protected site until admission. */
-const ACCESS_VARIABLE = 'covey_access';
-const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
+export const ACCESS_VARIABLE = 'covey_access';
+export const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
 
 /** Matches a request that the peer has admitted to a protected site. */
 export const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
@@ -71,77 +35,7 @@ function matchSite(site: string): JsonObject {
   return { host: [host], vars_regexp: { '{http.request.uri.path}': { pattern: `(?i)${segment}|%` } } };
 }
 
-const NO_STORE = { 'Cache-Control': ['no-store'] };
-
-/** Returns the route that asks the peer about a protected request, as `forward_auth` does. */
-export function accessCheckRoute(run: string): ConditionalRoute {
-  const { app, host, method, uri, client, forwardedFor } = ACCESS_REQUEST_HEADERS;
-  const sessionCookie = '{http.reverse_proxy.header.Set-Cookie}';
-  const admit = [
-    { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }] },
-    {
-      match: [{ not: [{ vars: { [sessionCookie]: [''] } }] }],
-      handle: [{ handler: 'headers', response: { add: { 'Set-Cookie': [sessionCookie] } } }],
-    },
-  ];
-  const check = {
-    handler: 'reverse_proxy',
-    upstreams: [{ dial: `unix/${siteAccessSocket(run)}` }],
-    // Requests wait for a peer that is restarting.
-    load_balancing: { try_duration: '3s', try_interval: '100ms' },
-    rewrite: { method: 'GET', uri: ACCESS_REQUEST_URI },
-    headers: {
-      request: {
-        delete: ['Connection', 'Upgrade', 'Expect', 'Te', 'Trailer'],
-        set: {
-          [app]: [`{http.vars.${HOLD_MARKER_VARIABLE}}`],
-          [host]: ['{http.request.host}'],
-          [method]: ['{http.request.method}'],
-          [uri]: ['{http.request.uri}'],
-          [client]: ['{http.vars.client_ip}'],
-          [forwardedFor]: ['{http.request.header.X-Forwarded-For}'],
-        },
-      },
-    },
-    transport: { protocol: 'http', versions: ['1.1'], compression: false, response_header_timeout: '30s' },
-    handle_response: [
-      { match: { status_code: [ACCESS_STATUS.admit] }, routes: admit },
-      {
-        match: { status_code: [ACCESS_STATUS.admitWithoutAuthorization] },
-        routes: [...admit, deleteAuthorization],
-      },
-      { match: { status_code: [ACCESS_STATUS.healthCheck] }, routes: [statusOnly] },
-    ],
-  };
-  return { match: [isPending], handle: [check] };
-}
-
-const deleteAuthorization = { handle: [{ handler: 'headers', request: { delete: ['Authorization'] } }] };
-
-/** Replaces the app's response. With an empty `body`, Caddy would send the app's body instead. */
-const replaceResponse = (status: number | string, body: string) => [
-  {
-    handle: [
-      { handler: 'headers', response: { delete: ['*'] } },
-      { handler: 'static_response', status_code: status, headers: NO_STORE, body },
-    ],
-  },
-];
-
-/** Passes a request on without the client's headers, and returns only whether it succeeded. */
-const statusOnly = {
-  handle: [
-    { handler: 'headers', request: { delete: ['*'], set: { Host: ['{http.request.hostport}'] } } },
-    {
-      handler: 'intercept',
-      handle_response: [
-        { match: { status_code: [4, 5] }, routes: replaceResponse('{http.intercept.status_code}', 'failed') },
-        // This includes redirects, which Consul would follow to a private page.
-        { routes: replaceResponse(200, 'ok') },
-      ],
-    },
-  ],
-};
+export const NO_STORE = { 'Cache-Control': ['no-store'] };
 
 /**
  * The first error route of a server with protected sites. If the check fails, a site's own
@@ -165,43 +59,3 @@ export function withUncheckedRequestErrors(errors: unknown): JsonObject {
   const own = isJsonObject(errors) ? errors : {};
   return { ...own, routes: [uncheckedRequestErrorRoute, ...(Array.isArray(own.routes) ? own.routes : [])] };
 }
-
-/**
- * Remove covey's credentials from a request. They run for public sites too: a browser also sends
- * the credentials to other apps on the same host, and after a site has become public.
- */
-export const stripCredentialsRoutes: readonly ConditionalRoute[] = [
-  {
-    match: [{ header_regexp: { Authorization: { pattern: `^(?i:basic) +${btoa(`${SITE_LOGIN_NAME}:`)}` } } }],
-    ...deleteAuthorization,
-  },
-  {
-    match: [{ header: { Cookie: [`*${ACCESS_COOKIE_PREFIX}*`] } }],
-    handle: [
-      {
-        handler: 'subroute',
-        routes: [
-          {
-            handle: [
-              {
-                handler: 'headers',
-                request: {
-                  replace: {
-                    Cookie: [
-                      { search_regexp: `(^|;) *(__Host-)?${ACCESS_COOKIE_PREFIX}[^;]*`, replace: '' },
-                      { search_regexp: '^; *', replace: '' },
-                    ],
-                  },
-                },
-              },
-            ],
-          },
-          {
-            match: [{ vars: { '{http.request.header.Cookie}': [''] } }],
-            handle: [{ handler: 'headers', request: { delete: ['Cookie'] } }],
-          },
-        ],
-      },
-    ],
-  },
-];

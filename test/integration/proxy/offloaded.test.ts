@@ -11,7 +11,7 @@ import { createSiteSigner } from '../../../src/handlers/routes/site-protection/s
 import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { siteAccessSocket } from '../../../src/proxy/caddy/protection.ts';
+import { siteAccessSocket } from '../../../src/proxy/caddy/access-subrequest.ts';
 import { type OrderGate, openOrderGate } from '../../../src/proxy/certificates/order-gate.ts';
 import { createSelfSignedCertificate } from '../../../src/proxy/certificates/self-signed.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';

@@ -14,7 +14,7 @@ import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { siteAccessSocket } from '../../../src/proxy/caddy/protection.ts';
+import { siteAccessSocket } from '../../../src/proxy/caddy/access-subrequest.ts';
 import { createDiversions } from '../../../src/proxy/cutover/diversions.ts';
 import { serveHoldSubrequests } from '../../../src/proxy/cutover/hold-server.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';

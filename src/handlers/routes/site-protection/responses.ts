@@ -1,6 +1,6 @@
 import type { ProtectionRule } from '../../../app/protection.ts';
 import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
-import { ACCESS_COOKIE_PREFIX } from '../../../proxy/caddy/protection.ts';
+import { ACCESS_COOKIE_PREFIX } from '../../../proxy/caddy/access-subrequest.ts';
 import type { SiteRequest } from './site-request.ts';
 
 /** The peer's response to Caddy. Unless it has an `ACCESS_STATUS`, the client receives it. */

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { type Endpoint, parseEndpoint } from '../../../docker/connections.ts';
 import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
-import { ACCESS_REQUEST_HEADERS } from '../../../proxy/caddy/protection.ts';
+import { ACCESS_REQUEST_HEADERS } from '../../../proxy/caddy/access-subrequest.ts';
 
 /** A request for a protected site, as Caddy describes it. */
 export interface SiteRequest {

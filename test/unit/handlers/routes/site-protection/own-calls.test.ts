@@ -8,7 +8,7 @@ import type { Container } from '../../../../../src/docker/engine.ts';
 import { createSiteAccessCheck } from '../../../../../src/handlers/routes/site-protection/access-check.ts';
 import { createOwnCallCheck } from '../../../../../src/handlers/routes/site-protection/own-calls.ts';
 import { readSiteRequest } from '../../../../../src/handlers/routes/site-protection/site-request.ts';
-import { ACCESS_STATUS } from '../../../../../src/proxy/caddy/protection.ts';
+import { ACCESS_STATUS } from '../../../../../src/proxy/caddy/access-subrequest.ts';
 import { holdId } from '../../../../../src/render/haproxy/hold.ts';
 
 /** Port 40000 of 172.18.0.2, 172.18.0.3 and 10.0.0.9 is connected to the node, and port 40001 to the gateway. */
