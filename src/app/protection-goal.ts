@@ -109,7 +109,7 @@ function defaultMaxAge(record: ProtectionFields): string {
 }
 
 /** With fewer Consul servers, losing one leaves no majority. A witness is a server too. */
-const MIN_SERVERS_FOR_FAILOVER = 3;
+export const MIN_SERVERS_FOR_FAILOVER = 3;
 
 type ConsulMembers = readonly { server: boolean; state: string }[];
 

@@ -1,6 +1,7 @@
 import { FAILOVER_TEST_PREFIX } from '../../app/keys.ts';
 import { leasedAppsOf } from '../../cluster/node-lease.ts';
 import { cachedPeers, nodesWithout } from '../../cluster/node-support.ts';
+import { raftServers } from '../../consul/raft.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { DEFAULT_LEASE_TERM_MS } from '../../lease/timing.ts';
 import { defineChecks, okFinding, warningFinding } from '../../lib/check.ts';
@@ -52,7 +53,7 @@ export interface FailoverFeature extends Feature {
 export function failoverFeature(
   {
     config,
-    consul: { locks },
+    consul: { locks, client },
     peers,
     proxies,
     watched,
@@ -121,6 +122,8 @@ export function failoverFeature(
   const { rebuildAfter, concurrency } = config.replicas;
   const presence = createClusterWatch(engine.memory, rebuildAfter || Number.POSITIVE_INFINITY);
   const rebuilds = replicaRebuildJobs({ ...engine, readNeeds }, presence, concurrency);
+  const countVoters = async (signal: AbortSignal) =>
+    (await raftServers(client, signal)).filter(({ isVoter }) => isVoter).length;
   const watchdogChecks = defineChecks(WATCHDOG_HINT, {
     watchdog: async () => {
       if (lease.watchdog.appliedAt() !== undefined) return okFinding('running');
@@ -151,7 +154,7 @@ export function failoverFeature(
       { ...failoverTestJobs({ node: engine.node, states: tests.get, test }), changes: tests.changes },
       { ...replicaRepairJobs({ ...comparing, states: tests.get }), changes: tests.changes },
       rebuilds,
-      failoverSuspensionJobs(engine, presence),
+      failoverSuspensionJobs(engine, presence, countVoters),
     ],
     appKeyPrefix: FAILOVER_TEST_PREFIX,
     tasks: {

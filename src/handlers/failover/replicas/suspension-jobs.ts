@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { isTooSmallForFailover } from '../../../app/protection-goal.ts';
+import { isTooSmallForFailover, MIN_SERVERS_FOR_FAILOVER } from '../../../app/protection-goal.ts';
 import { loadRecord } from '../../../cluster/records.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { runOperation } from '../../../engine/operations/operation.ts';
@@ -13,9 +13,16 @@ const RETRY_MS = { first: 2_000, longest: 60_000 };
 /**
  * Suspends automatic failover when the cluster shrinks below three nodes, and resumes it when the
  * cluster grows. The state is part of the record, so that master and slave always agree on it.
+ * @param countVoters returns the number of Consul servers that have their vote
  */
-export function failoverSuspensionJobs(deps: EngineContext, cluster: ClusterWatch): JobKind {
+export function failoverSuspensionJobs(
+  deps: EngineContext,
+  cluster: ClusterWatch,
+  countVoters: (signal: AbortSignal) => Promise<number>,
+): JobKind {
   async function update(app: string, signal: AbortSignal): Promise<'soon'> {
+    // Consul gives a new server its vote after 10 to 20 s. Until then, a loss would leave no majority.
+    if (!cluster.isTooSmall() && (await countVoters(signal)) < MIN_SERVERS_FOR_FAILOVER) return 'soon';
     await assertNotStartedElsewhere(deps, app, signal);
     const request = {
       app,

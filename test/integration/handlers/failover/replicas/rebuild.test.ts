@@ -15,7 +15,9 @@ async function createMaster(fields: object = {}) {
   const cluster = await createCluster(fields);
   const watch = createClusterWatch(cluster.deps.memory, 45_000);
   const rebuilds = replicaRebuildJobs({ ...cluster.deps, readNeeds }, watch, 1);
-  const kinds = [rebuilds, failoverSuspensionJobs(cluster.deps, watch)];
+  const raft = { serversWithoutVote: 0 };
+  const countVoters = async () => cluster.state.names.length - raft.serversWithoutVote;
+  const kinds = [rebuilds, failoverSuspensionJobs(cluster.deps, watch, countVoters)];
   let now = 0;
   /** Lets time pass with these nodes down, runs the listed jobs once, and returns the record. */
   const after = async (seconds: number, down: string[] = []) => {
@@ -25,7 +27,7 @@ async function createMaster(fields: object = {}) {
       for (const job of await kind.jobs(await cluster.refreshView())) await job.run(signal);
     return cluster.record();
   };
-  return { ...cluster, rebuilds, after };
+  return { ...cluster, rebuilds, raft, after };
 }
 
 test.each([
@@ -146,12 +148,18 @@ test('does not abandon a failover that has started the app on the lost slave', a
 });
 
 test('adds the replica with the second node and failover with the third, which only a removal undoes', async () => {
-  const { after, state } = await createMaster({ slave: null, protection_goal: { ...GOAL, suspended: true } });
+  const { after, state, raft } = await createMaster({
+    slave: null,
+    protection_goal: { ...GOAL, suspended: true },
+  });
   state.names = ['n1'];
   expect(await after(60)).toMatchObject({ slave: null });
   state.names = ['n1', 'n2'];
   expect(await after(25)).toMatchObject({ slave: 'n2', protection_goal: { suspended: true } });
   state.names = ['n1', 'n2', 'n3'];
+  raft.serversWithoutVote = 1;
+  expect(await after(1)).toMatchObject({ protection_goal: { suspended: true } });
+  raft.serversWithoutVote = 0;
   expect(await after(1)).toMatchObject({ protection_goal: { suspended: false } });
   expect(await after(600, ['n3'])).toMatchObject({ protection_goal: { suspended: false } });
   state.names = ['n1', 'n2'];
