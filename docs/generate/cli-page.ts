@@ -80,7 +80,8 @@ These commands print documents that are not API messages:
 - \`debug health\`: \`{peers}\`, a list of \`{peer, status}\`
 - \`ui\`: \`{url}\`, as soon as the web UI is ready
 - \`cluster ca\`: \`{cert, key}\`, the paths of the files; \`cluster ca bundle\`: \`{bundle}\`, the path of the file; \`cluster ca root\` prints a \`RootCertificateReply\`
-- \`cluster recover\`: a [RecoverClusterReply](api.md#recoverclusterreply) for the plan, and one for the result; \`cluster rejoin\`: \`{rejoined}\`
+- \`cluster recover\`: a [RecoverClusterReply](api.md#recoverclusterreply) for the plan, and one for the result. With \`--failover\`, the plan also has \`failovers\`, a list of \`{app, from, to, replicaAgeSeconds, obstacle}\`, and the progress of each failover and \`{failedOver, down}\` follow. If the cluster is already recovered, the plan is \`{lost, failovers}\`.
+- \`cluster rejoin\`: \`{rejoined}\`
 - \`cluster firewall\`: \`{machine, installed, backend, rules, closes, problems}\` for each node; with \`--remove\`, \`{machine, installed}\`
 - \`cluster use\`: \`{cluster}\`; \`cluster list\`: \`{clusters}\`, a list of \`{name, peers, current, by}\`
 - \`login\`: \`{cluster, current, user, role}\`; \`logout\`: \`{cluster}\`

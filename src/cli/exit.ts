@@ -99,6 +99,9 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
     { status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; with `--follow`, no error is printed' },
   ],
   'app outdated': [{ status: EXIT_PROBLEMS, meaning: "an app's master could not report its images" }],
+  'cluster recover': [
+    { status: EXIT_PROBLEMS, meaning: 'the cluster works, but an app could not be failed over' },
+  ],
   'cluster records': [
     { status: EXIT_PROBLEMS, meaning: 'conflicts exist (only without `restore` or `accept`)' },
   ],

@@ -17,6 +17,7 @@ export const ERROR_REASONS = [
   'missing-secret',
   'import-unfinished',
   'unknown-consul-token',
+  'consul-has-leader',
   'provider-elsewhere',
   'unprotected-writes',
   'data-risk',

@@ -110,20 +110,29 @@ function secureCommand(): Command {
 }
 
 const recoverHelp = `
-Use this command only if the lost nodes are off and cannot be started. It forms
-a cluster from the nodes that are running, after saving Consul's data on each.
-It first prints the effect on each app, and you confirm by typing the names of
-the lost nodes. Run it on a survivor, or as an admin from your own machine.
+Use this command if one of two nodes is lost, or half or more of the voters, and
+only if the lost nodes are off. It forms a cluster from the nodes that are
+running, and fails over the apps of the lost nodes to their replicas. An app
+stays down if a part of its data has no replica.
+
+It first prints the effect on each app and the age of each replica, and you
+confirm by typing the names of the lost nodes. Run it on a survivor, or as an
+admin from your own machine. Run it again to retry the apps that are still down.
+
+With \`--confirm-lost\` or \`--json\`, or without a terminal, it recovers only the
+cluster, unless you pass \`--failover\`.
 
 Examples:
   covey cluster recover --plan
-  covey cluster recover`;
+  covey cluster recover
+  covey cluster recover --confirm-lost node1 --failover`;
 
 function recoverCommand(): Command {
   return new Command('recover')
-    .description('restore the cluster after most voters were lost for good')
+    .description('recover the cluster and its apps after losing the majority')
     .option('--plan', 'print the lost nodes and the effect on each app without changing anything')
     .option('--confirm-lost <nodes>', 'skip the prompt by naming all lost nodes, separated by commas')
+    .option('--failover', 'also fail over the apps of the lost nodes (default: if you confirm at the prompt)')
     .addHelpText('after', recoverHelp)
     .action(async (options: RecoverOptions, command: Command) => {
       const { recoverCluster } = await import('./recover.ts');
@@ -144,7 +153,7 @@ function rejoinCommand(): Command {
     .description('make this node join the cluster again after a recovery')
     .addHelpText('after', rejoinHelp)
     .action(async (_: object, command: Command) => {
-      const { rejoinCluster } = await import('./recover.ts');
+      const { rejoinCluster } = await import('./rejoin.ts');
       await interruptible((signal) => rejoinCluster({ json: isJson(command) }, signal));
     });
 }

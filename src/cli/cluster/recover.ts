@@ -1,15 +1,28 @@
 import type { Command } from 'commander';
-import { loadCliEnvironment } from '../../config/cli-environment.ts';
-import { exclusionFile, rejoinRequestFile } from '../../config/exclusion-files.ts';
 import type { RecoverClusterReply__Output as RecoveryReply } from '../../generated/covey/v1/RecoverClusterReply.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import { pathExists, writeIfChanged } from '../../lib/files.ts';
-import { pollUntil } from '../../lib/retry.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
-import { assertCanConfirm } from '../operate.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
+import {
+  type FailoverCalls,
+  failOverStrandedApps,
+  findStrandedApps,
+  type StrandedApp,
+  withRespondingMasters,
+} from '../../workflows/recover-apps.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
+import { assertCanConfirm, runOperationOnPeer } from '../operate.ts';
 import { print, printJson, sanitizeText } from '../output.ts';
 import { promptOnTerminal } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
+import {
+  type DownApp,
+  failoverResultLines,
+  nextStepLines,
+  planLines,
+  recoveredLine,
+  remainingAppLines,
+  resumedPlanLines,
+} from './recover-text.ts';
 
 /** Longer than the sum of the peer's own timeouts. */
 const RECOVERY_TIMEOUT_MS = 5 * 60_000;
@@ -18,65 +31,117 @@ const LOST_NODES_QUESTION = 'To recover, type the names of all lost nodes: ';
 export interface RecoverOptions {
   plan?: boolean;
   confirmLost?: string;
+  failover?: boolean;
 }
 
-/** Prints the plan of a recovery, has the lost nodes confirmed, and runs the recovery. */
-export async function recoverCluster({ plan, confirmLost }: RecoverOptions, command: Command): Promise<void> {
-  const hint = 'Pass `--plan` to see the lost nodes, then name them with `--confirm-lost NODE,NODE`.';
+/** Prints the plan of a recovery, has the lost nodes confirmed, and recovers the cluster and its apps. */
+export async function recoverCluster(options: RecoverOptions, command: Command): Promise<void> {
+  const { plan, confirmLost, failover } = options;
+  const hint =
+    'Pass `--plan --failover` to see the lost nodes, then name them with `--confirm-lost NODE,NODE --failover`.';
   if (!plan && confirmLost === undefined) assertCanConfirm({}, hint);
   await withPeer(command, async (session) => {
-    const options = { signal: session.signal, deadline: RECOVERY_TIMEOUT_MS };
-    const planned = await session.connection.call(clusterMethods.RecoverCluster, { planOnly: true }, options);
-    await show(planned, planLines(planned), session);
+    const { connection, signal, json } = session;
+    // A script that was written for 0.4.0 runs its own failovers afterwards, or omits them on purpose.
+    const failsOver = failover || (confirmLost === undefined && process.stdin.isTTY && !json);
+    const recover = (request: { planOnly: true } | { lost: string[] }) =>
+      connection.call(clusterMethods.RecoverCluster, request, { signal, deadline: RECOVERY_TIMEOUT_MS });
+    let planned: RecoveryReply;
+    try {
+      planned = await recover({ planOnly: true });
+    } catch (thrown) {
+      if (!failsOver || asCoveyError(thrown).reason !== 'consul-has-leader') throw thrown;
+      if (await resumeFailovers(options, session)) return;
+      throw thrown;
+    }
+    const isLost = (node: string) => !planned.survivors.includes(node);
+    const stranded = failsOver ? await findStrandedApps(callsOf(session), isLost, signal) : [];
+    const shown = { ...planned, ...(failsOver && { failovers: stranded.map(toJson) }) };
+    await show(shown, planLines(planned, stranded), session);
     if (plan) return;
-    const typed = confirmLost ?? (await promptOnTerminal(LOST_NODES_QUESTION, session.signal));
-    const lost = typed.split(/[\s,]+/).filter(Boolean);
-    const result = await session.connection.call(clusterMethods.RecoverCluster, { lost }, options);
-    await show(result, resultLines(result), session);
+    const result = await recover({ lost: await readLostNodes(options, session) });
+    await show(result, [recoveredLine(result), ...remainingAppLines(result, stranded)], session);
+    if (failsOver) await failOver(withRespondingMasters(stranded, result.responding), isLost, session);
+    if (!json) print(sanitizeText(nextStepLines(result.lost).join('\n')));
   });
 }
 
-async function show(
-  reply: RecoveryReply,
-  lines: readonly string[],
-  { json, shorten }: CliSession,
-): Promise<void> {
-  if (json) printJson(reply);
-  else print(await shorten(lines.map(sanitizeText).join('\n')));
+/** Fails over the apps that an earlier recovery has left down. Returns false if there are none. */
+async function resumeFailovers(options: RecoverOptions, session: CliSession): Promise<boolean> {
+  const { connection, signal } = session;
+  const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
+  // A node that is down is still a member, and its apps are not a matter for a recovery.
+  const isLost = (node: string) => !nodes.some(({ name, state }) => name === node && state !== 'left');
+  const stranded = await findStrandedApps(callsOf(session), isLost, signal);
+  if (stranded.length === 0) return false;
+  const lost = [...new Set(stranded.map(({ app }) => app.master))].sort();
+  await show({ lost, failovers: stranded.map(toJson) }, resumedPlanLines(lost, stranded), session);
+  if (options.plan) return true;
+  if (stranded.every(({ obstacle }) => obstacle)) {
+    process.exitCode = EXIT_PROBLEMS;
+    return true;
+  }
+  // The names of the first run stay valid, although some of those nodes may have no app left.
+  const confirmed = await readLostNodes(options, session);
+  if (!lost.every((node) => confirmed.includes(node)) || !confirmed.every(isLost))
+    throw new CoveyError(
+      'refused',
+      `The confirmed nodes differ from the lost ones, which are: ${lost.join(', ')}.`,
+      { hint: 'Nothing was changed. Run `covey cluster recover` again and name exactly these nodes.' },
+    );
+  await failOver(stranded, isLost, session);
+  return true;
 }
 
-const planLines = ({ survivors, lost, responding, apps }: RecoveryReply): string[] => [
-  `Survivors: ${survivors.join(', ')}`,
-  `Lost nodes: ${lost.join(', ') || 'none'}`,
-  ...apps.flatMap(({ app, effect, fix }) => [`  ${app}: ${effect}`, ...(fix ? [`    ${fix}`] : [])]),
-  'The recovery removes the lost nodes from the cluster. Changes that reached no survivor are lost.',
-  'Make sure that the lost nodes are off. If they are only cut off, they keep running their apps.',
-  ...responding.map((node) => `warning: A machine still responds at the address of ${node}.`),
-];
+async function readLostNodes({ confirmLost }: RecoverOptions, { signal }: CliSession): Promise<string[]> {
+  const typed = confirmLost ?? (await promptOnTerminal(LOST_NODES_QUESTION, signal));
+  return typed.split(/[\s,]+/).filter(Boolean);
+}
 
-const resultLines = ({ survivors, apps, backupDirectory }: RecoveryReply): string[] => [
-  `Recovered the cluster on ${survivors.join(', ')}. Consul's previous data is in ${backupDirectory} there.`,
-  ...apps.filter(({ fix }) => fix).map(({ app, fix }) => `  ${app}: ${fix}`),
-  'Replace the lost nodes with `covey node add root@NODE`. If one returns, run `covey cluster rejoin` on it.',
-];
+async function failOver(
+  stranded: readonly StrandedApp[],
+  isLost: (node: string) => boolean,
+  session: CliSession,
+): Promise<void> {
+  const calls = callsOf(session);
+  const failedOver: string[] = [];
+  const down: DownApp[] = [];
+  for await (const { app, error } of failOverStrandedApps(calls, stranded, session.signal)) {
+    if (error) down.push({ app: app.name, code: error.code, message: error.message, hint: error.hint ?? '' });
+    else failedOver.push(app.name);
+  }
+  // The plan came from cached records, so it may have missed an app.
+  for (const { app } of await findStrandedApps(calls, isLost, session.signal)) {
+    if (stranded.some((each) => each.app.name === app.name)) continue;
+    const hint = 'Run `covey cluster recover --failover` again.';
+    down.push({ app: app.name, code: 'conflict', message: 'It was not in the plan.', hint });
+  }
+  if (down.length > 0) process.exitCode = EXIT_PROBLEMS;
+  await show({ failedOver, down }, failoverResultLines(failedOver, down), session);
+}
 
-const REJOIN_TIMEOUT_MS = 60_000;
-const POLL_INTERVAL_MS = 250;
+function callsOf(session: CliSession): FailoverCalls {
+  const { connection, json } = session;
+  return {
+    call: <Reply>(name: string, request: object, signal: AbortSignal) =>
+      connection.call(clusterMethodNamed<Reply>(name), request, { signal }),
+    deploy: (request, signal) => connection.stream(clusterMethods.Deploy, request, { signal }),
+    failOver(request) {
+      if (!json) print('');
+      return runOperationOnPeer(session, clusterMethods.Deploy, request);
+    },
+  };
+}
 
-/** Requests that the peer on this machine joins the recovered cluster, and waits for it. */
-export async function rejoinCluster({ json }: { json: boolean }, signal: AbortSignal): Promise<void> {
-  const { stateDir } = loadCliEnvironment();
-  const isExcluded = () => pathExists(exclusionFile(stateDir));
-  if (!(await isExcluded()))
-    throw new CoveyError('refused', 'This machine is not a node that `covey cluster recover` has excluded.', {
-      hint: 'Run the command on the node that was lost. Its peer must be running and able to reach a survivor.',
-    });
-  await writeIfChanged(rejoinRequestFile(stateDir), '');
-  const times = { intervalMs: POLL_INTERVAL_MS, timeoutMs: REJOIN_TIMEOUT_MS };
-  if (!(await pollUntil(async () => !(await isExcluded()), times, signal)))
-    throw new CoveyError('timeout', 'This node has not rejoined the cluster yet. Its peer keeps trying.', {
-      hint: 'Run `docker logs --tail 20 covey-peer` to find the cause.',
-    });
-  if (json) printJson({ rejoined: true });
-  else print('This node is joining the recovered cluster. Run `covey status` to check it.');
+const toJson = ({ app: { name, master, slave }, replicaAgeSeconds, obstacle }: StrandedApp): object => ({
+  app: name,
+  from: master,
+  to: obstacle ? '' : slave,
+  replicaAgeSeconds,
+  obstacle: obstacle?.message ?? '',
+});
+
+async function show(object: object, lines: readonly string[], { json, shorten }: CliSession): Promise<void> {
+  if (json) printJson(object);
+  else if (lines.length > 0) print(await shorten(lines.map(sanitizeText).join('\n')));
 }

@@ -14,6 +14,9 @@ async function startSurvivor() {
       const apps = [{ app: 'shop', effect: 'Stays down.', fix: 'Fail over.' }];
       return { survivors: ['c'], lost: ['a', 'b'], responding: ['b'], apps, backupDirectory: '/saved' };
     },
+    Apps: async () => ({}),
+    Status: async () => ({}),
+    Volumes: async () => ({}),
   });
   return { confirmed, args: ['cluster', 'recover', ...peerArgs(served)] };
 }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { additionalNodes } from '../../../app/definition/balanced.ts';
 import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { APP_PREFIX } from '../../../app/keys.ts';
-import { automaticFailoverOf } from '../../../app/protection-goal.ts';
+import { automaticFailoverOf, protectionGoalOf } from '../../../app/protection-goal.ts';
 import { isAppStopped } from '../../../app/stopped.ts';
 import type { ClusterView, RecordedApp, ViewedApp } from '../../../cluster/view.ts';
 import type { Config } from '../../../config/schema.ts';
@@ -201,10 +201,13 @@ function withMaster({ name, record }: RecordedApp, survivors: readonly string[])
       : `Keeps running on ${master}.`;
   const effect = isAppStopped(record) ? `Stays stopped on ${master}.` : running;
   if (!isSlaveLost) return { state: 'intact', effect, fix: '' };
+  const lost = `${effect} Its replica on ${slave} is lost.`;
+  if (protectionGoalOf(record).replica === 'maintained')
+    return { state: 'replica-lost', effect: `${lost} covey rebuilds it when a node is available.`, fix: '' };
   return {
     state: 'replica-lost',
-    effect: `${effect} Its replica on ${slave} is lost.`,
-    fix: `Unless covey rebuilds it, add a new replica with \`covey move ${shellQuote(name)} --to ${master} --replica NODE\`.`,
+    effect: lost,
+    fix: `Add a new replica with \`covey move ${shellQuote(name)} --to ${master} --replica NODE\`.`,
   };
 }
 

@@ -105,6 +105,7 @@ export function hasLeaderError(node: string, last: RecoveryRecord | undefined): 
     `Consul has a leader according to ${node}, so there is nothing to recover.${finished}`,
     {
       hint: 'Run `covey status` to see which apps need a failover. To remove a lost node, run `covey node remove NODE`.',
+      reason: 'consul-has-leader',
     },
   );
 }
