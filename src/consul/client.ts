@@ -284,7 +284,8 @@ export function translateConsulError(
   }
   if (/no cluster leader|no known consul servers|not the leader|leadership lost/i.test(reason)) {
     const hint =
-      'Changes require a majority of the Consul servers. Run `docker exec covey-consul consul members` to see which are down.';
+      'Changes require a majority of the Consul servers. Run `docker exec covey-consul consul members` to see which are down. ' +
+      'If they cannot be started, run `covey cluster recover`.';
     return new CoveyError('unavailable', withReason('has no leader (no quorum)'), { cause, hint });
   }
   if (status === 404) return new CoveyError('not-found', withReason('returned status 404'), { cause });

@@ -39,6 +39,7 @@ import {
 import { withoutExpectedProblems } from './planned-operations.ts';
 import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
+import { type RecoveryFixDeps, withRecoveryFixes } from './recovery-fixes.ts';
 import { assessApps, type RiskDeps } from './risks.ts';
 import { runtimeProblems } from './status.ts';
 
@@ -47,7 +48,7 @@ interface AppRow extends App {
   error: string;
 }
 
-interface AppStatusDeps extends ClusterContext, RiskDeps {
+interface AppStatusDeps extends ClusterContext, RiskDeps, RecoveryFixDeps {
   /** Returns the apps that follow their branch, by name. */
   follows: () => ReadonlyMap<string, Follow>;
   problemTimes: ProblemTimes;
@@ -186,7 +187,8 @@ export function appHandler(deps: AppStatusDeps): RpcHandlers['Cluster']['App'] {
       ...queryProblem('lock-unknown', 'lock', lock.error),
       ...queryProblem('history-unknown', 'last operation', last.error),
     ];
-    const problems = await withoutExpectedProblems(found, deps, health.nodes, signal);
+    const withFixes = withRecoveryFixes(found, records.readable, deps);
+    const problems = await withoutExpectedProblems(withFixes, deps, health.nodes, signal);
     return {
       ...described,
       releases,

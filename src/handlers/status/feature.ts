@@ -15,7 +15,14 @@ export interface StatusFeature extends Feature {
 
 /** Reports the state of the cluster and its apps, with the problems that all features find. */
 export function statusFeature(
-  { cluster, assembled, store, gossip, watched }: Core,
+  {
+    cluster,
+    assembled,
+    store,
+    gossip,
+    watched,
+    recovery,
+  }: Core & { recovery: { excluded(): { name: string }[] } },
   { allowedNodes }: AccessFeature,
   { follows }: FollowFeature,
   { backupState }: BackupsFeature,
@@ -30,6 +37,7 @@ export function statusFeature(
     trafficSources: () => assembled().features.flatMap(({ trafficIfLost }) => trafficIfLost ?? []),
     verifications: () => verificationRows(backupState()),
     failoverTests,
+    excludedNodes: () => recovery.excluded().map(({ name }) => name),
     backedUpAt: (app: string) => backupState()?.last.get(app)?.good?.at,
   };
   return {

@@ -75,7 +75,7 @@ export function consulProblems(node: string, health: ClusterHealth): Problem[] {
         message:
           `Consul has no majority${hasCounts ? `: ${up} of ${servers.length} servers up, ${needed} needed` : ''}. ` +
           'Deploys, moves and failovers are not possible.',
-        fix: `Start ${down.join(', ')}. If they are lost for good, run \`covey cluster recover\`.`,
+        fix: `Start ${down.join(', ')}. If you cannot, run \`covey cluster recover\` to recover the cluster and its apps.`,
       }),
     ];
   return [
@@ -146,7 +146,8 @@ function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   if (slave === null) return `Start ${master}. A failover is not possible without a slave.`;
   if (!isAlive(health, slave))
     return `Start ${master}. A failover is not possible, because the slave ${slave} is not alive either.`;
-  if (health.hasLeader === false) return `Start ${master}. A failover needs a Consul majority.`;
+  if (health.hasLeader === false)
+    return `Start ${master}. If Consul has lost its majority for good, \`covey cluster recover\` starts the app on ${slave}.`;
   return `Start ${master}, or make sure that it is off and fail over with \`covey failover now ${app.name}\`.`;
 }
 

@@ -52,7 +52,8 @@ function noSlaveProblems(
     ({ name: node = '', witness }) =>
       node !== record.master && !witness && (allowedNodes.length === 0 || allowedNodes.includes(node)),
   );
-  if (!hasSecondNode || record.importing) return [];
+  // After the recovery of a cluster of two, the app has lost a replica although only one node is left.
+  if ((!hasSecondNode && !isLost) || record.importing) return [];
   const { reason } = chooseSlave(record.master, candidates, needs);
   return [
     statusProblem(isLost ? 'slave-lost' : 'replica-missing', {

@@ -139,8 +139,11 @@ function failoverOf(
   if (obstacle) return impossible(obstacle.cause);
   const missing = record.volumes.find((volume) => !volumeOn(slave, volume)?.newest);
   if (missing) return impossible(`volume ${missing} has no replica`);
-  if (!votersWithout(record.master, memory.members()).keepsMajority)
-    return impossible(`Consul has no majority without ${record.master}`);
+  const { keepsMajority, votersLeft } = votersWithout(record.master, memory.members());
+  const noMajority = `Consul has no majority without ${record.master}`;
+  if (!keepsMajority && votersLeft === 0) return impossible(noMajority);
+  if (!keepsMajority)
+    return { failover: 'manual', reason: `${noMajority}, so it needs \`covey cluster recover\`` };
   const situation = failoverSituationOf(memory, app, now);
   if (!situation) {
     const { suspension } = protectionGoalOf(record);

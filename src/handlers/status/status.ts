@@ -30,11 +30,12 @@ import {
 import { withoutExpectedProblems } from './planned-operations.ts';
 import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
+import { type RecoveryFixDeps, withRecoveryFixes } from './recovery-fixes.ts';
 import { assessApps, type RiskDeps } from './risks.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 
-interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps {
+interface StatusDeps extends Pick<ClusterContext, 'node'>, RiskDeps, RecoveryFixDeps {
   kv: Pick<Kv, 'get'>;
   trafficSources: () => readonly TrafficSource[];
   problemTimes: ProblemTimes;
@@ -87,7 +88,7 @@ async function statusReply(deps: StatusDeps, signal: AbortSignal, lostNode = '')
   ]
     .toSorted((a, b) => positionOf(a) - positionOf(b))
     .flat();
-  const problems = await withoutExpectedProblems(found, deps, nodes, signal);
+  const problems = await withoutExpectedProblems(withRecoveryFixes(found, apps, deps), deps, nodes, signal);
   const times = problemTimes.update(problems).map(({ problem, ...time }) => ({
     ...time,
     text: problemText(problem),

@@ -76,7 +76,8 @@ export function checkConsulMembers(members: readonly Pick<Member, 'name' | 'stat
   return errorFinding(
     `not alive: ${failed.join(', ')}`,
     'Start the node, or run `docker start covey-consul` on it. If it is permanently lost, ' +
-      `run \`covey node remove ${failed[0]}\`. See docs/guides/nodes.md, "Remove a node".`,
+      `run \`covey node remove ${failed[0]}\`, or \`covey cluster recover\` if Consul has no majority. ` +
+      `See docs/guides/nodes.md, "Remove a node".`,
   );
 }
 
@@ -88,13 +89,19 @@ export function checkConsulServers(members: readonly Pick<Member, 'state' | 'ser
       `${count} Consul servers, which covey has not yet reduced to ${MAX_VOTERS}`,
       'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/guides/nodes.md, "Consul voters".',
     );
-  const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';
   if (count === 0)
     return errorFinding('no member is a Consul server', 'Run `docker start covey-consul` on each node.');
+  const hint =
+    'For automatic failover, add a third node. See docs/guides/nodes.md, "Two servers and a witness".';
+  if (count === 1 && members.filter(({ state }) => state !== 'left').length === 1)
+    return okFinding('1 server, which is the only node');
   if (count === 1)
     return warningFinding('only 1 Consul server: if it fails, nothing can be deployed or changed', hint);
   if (count === 2)
-    return warningFinding('only 2 Consul servers: if one fails, there is no majority and no failover', hint);
+    return warningFinding(
+      'only 2 Consul servers: if one fails, changes and failovers need `covey cluster recover`',
+      hint,
+    );
   return okFinding(`${count} servers, of which ${Math.ceil(count / 2) - 1} can fail`);
 }
 

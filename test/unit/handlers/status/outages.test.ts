@@ -69,7 +69,7 @@ describe('an app whose master is dead', () => {
       ['n1', 'n3'],
       { slave: 'n2' },
       { consulHasLeader: false },
-      'Start n1. A failover needs a Consul majority.',
+      'Start n1. If Consul has lost its majority for good, `covey cluster recover` starts the app on n2.',
     ],
   ])('gets no failover command if %s', async (_, dead, fields, consul, advice) => {
     const problems = await problemsOf({ ...cluster(dead, { shop: record(fields) }), ...consul });
@@ -170,7 +170,7 @@ describe('Consul without a leader', () => {
   it('is reported with the servers to start', async () => {
     expect((await problemsOf({ ...cluster(['n1', 'n3'], {}), consulHasLeader: false }))?.[0]).toBe(
       'Consul has no majority: 1 of 3 servers up, 2 needed. ' +
-        'Deploys, moves and failovers are not possible. Start n1, n3. If they are lost for good, run `covey cluster recover`.',
+        'Deploys, moves and failovers are not possible. Start n1, n3. If you cannot, run `covey cluster recover` to recover the cluster and its apps.',
     );
   });
 

@@ -59,6 +59,10 @@ describe('the Consul checks', () => {
     });
   });
 
+  it('accept one server if it is the only node', () => {
+    expect(checkConsulServers([{ state: 'alive', server: true }])).toMatchObject({ state: 'ok' });
+  });
+
   it('warn of more than five servers', () => {
     const members = Array.from({ length: 6 }, () => ({ state: 'alive', server: true }) as const);
     expect(checkConsulServers(members)).toMatchObject({
@@ -82,7 +86,7 @@ describe('the Consul checks', () => {
       found: expect.stringContaining(found),
       hint:
         state === 'warning'
-          ? expect.stringContaining('docs/guides/nodes.md, "Add a node"')
+          ? expect.stringContaining('docs/guides/nodes.md, "Two servers and a witness"')
           : expect.any(String),
     });
   });
