@@ -41,6 +41,26 @@ export async function createLaptop(node = 'node3') {
       all: true,
     });
 
+  /** Runs the CLI on a terminal, and types a reply whenever its question appears. */
+  function onTerminal(
+    project: string,
+    args: readonly string[],
+    replies: readonly (readonly [question: RegExp, input: string])[],
+    extraEnv: Record<string, string> = {},
+  ) {
+    const command = [process.execPath, CLI, ...args].map(shellQuote).join(' ');
+    const terminal = execa('script', ['-qec', command, '/dev/null'], {
+      cwd: join(home, project),
+      env: { ...env, TERM: 'dumb', ...extraEnv },
+      extendEnv: false,
+      reject: false,
+    });
+    terminal.stdout.on('data', (chunk: Buffer) => {
+      for (const [question, input] of replies) if (question.test(String(chunk))) terminal.stdin.write(input);
+    });
+    return terminal;
+  }
+
   return {
     attempt,
     pathOf: (project: string) => join(home, project),
@@ -50,22 +70,10 @@ export async function createLaptop(node = 'node3') {
       if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} exited with status ${exitCode}:\n${all}`);
       return all;
     },
+    onTerminal,
     /** Runs the CLI on a terminal, types `input` at each question, and returns the screen's text. */
-    async answer(project: string, args: readonly string[], input: string): Promise<string> {
-      const command = [process.execPath, CLI, ...args].map(shellQuote).join(' ');
-      const options = {
-        cwd: join(home, project),
-        env: { ...env, TERM: 'dumb' },
-        extendEnv: false,
-        reject: false,
-      };
-      const terminal = execa('script', ['-qec', command, '/dev/null'], options);
-      terminal.stdout.on(
-        'data',
-        (chunk: Buffer) => /\[y\/n\]/i.test(String(chunk)) && terminal.stdin.write(input),
-      );
-      return (await terminal).stdout;
-    },
+    answer: async (project: string, args: readonly string[], input: string): Promise<string> =>
+      (await onTerminal(project, args, [[/\[y\/n\]/i, input]])).stdout,
     /** Runs a command line in a shell, as a user who pastes it. Returns its output, or throws if it fails. */
     async paste(line: string, input = ''): Promise<string> {
       const script = `covey() { "$NODE" "$COVEY" "$@"; }\n${line}`;
