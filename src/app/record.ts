@@ -7,6 +7,7 @@ import { cronSchema, updateSchema } from './definition/cron.ts';
 import { followingSchema } from './definition/following.ts';
 import { scheduleSchema } from './definition/schedules.ts';
 import { takeoverSchema } from './definition/takeover.ts';
+import { appLinkSchema } from './links.ts';
 import { outsideSchema } from './outside-resources.ts';
 import { previewSchema } from './preview.ts';
 import { protectionRuleSchema } from './protection.ts';
@@ -105,6 +106,8 @@ export const recordSchema = z.looseObject({
   trial: previewSchema.nullish(),
   /** The sites that are not public. Deploys and rollbacks carry the field over. */
   protection: z.array(protectionRuleSchema).nullish(),
+  /** The ports of other apps that this app may reach. Deploys and rollbacks carry the field over. */
+  links: z.array(appLinkSchema).nullish(),
   /** Set if `covey up` created the app or `covey app adopt` converted it. */
   settings: appSettingsSchema.nullish(),
   /**

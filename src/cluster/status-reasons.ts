@@ -28,6 +28,7 @@ export const STATUS_REASONS = {
   'history-not-copied': error('finding'),
   'freeze-long': error('finding'),
   'bind-address-missing': error('finding'),
+  'link-broken': error('finding'),
   'check-warning': notice('finding'),
   'service-name-ambiguous': notice('finding'),
   'master-not-member': error('member'),

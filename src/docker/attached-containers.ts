@@ -27,6 +27,12 @@ interface NetworkSidecar {
 /** An unprivileged container on a network, which runs until it is removed. */
 interface Relay extends Pick<NetworkSidecar, 'name' | 'image' | 'argv'> {
   network: string;
+  /** Its name on the network. */
+  alias?: string;
+  /** Default: that of `nobody`. */
+  uid?: number;
+  /** A directory of the host that it can read under the same path. */
+  mount?: string;
 }
 
 /** A container without a network that only waits for the end of its input. Commands run in it with `exec`. */
@@ -177,14 +183,17 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
         HostConfig: { ...ATTACHED_HOST_CONFIG, ...SIDECAR_LIMITS, NetworkMode: `container:${target}` },
       }),
 
-    createRelay: ({ name, network, image, argv }) =>
+    createRelay: ({ name, network, image, argv, alias, uid, mount }) =>
       create(name, {
         Image: image,
         Entrypoint: [...argv],
-        User: NOBODY,
+        User: uid === undefined ? NOBODY : `${uid}:${uid}`,
         Labels: SIDECAR_LABELS,
+        ...(alias && { NetworkingConfig: { EndpointsConfig: { [network]: { Aliases: [alias] } } } }),
         HostConfig: {
           ...SIDECAR_LIMITS,
+          // Unlike with `Mounts`, Docker creates the directory if it is still missing after a boot.
+          ...(mount && { Binds: [`${mount}:${mount}:ro`] }),
           NetworkMode: network,
           RestartPolicy: { Name: 'unless-stopped' },
           LogConfig: { Type: 'json-file', Config: { 'max-size': '1m' } },

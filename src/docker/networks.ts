@@ -12,6 +12,7 @@ import {
   ignoreDockerStatus,
   type RunDockerRequest,
 } from './docker-call.ts';
+import { linkRelayPrefix } from './links/names.ts';
 import { offlineIpamConfig } from './offline/subnets.ts';
 
 /** A network to create. Without `subnets`, Docker allocates one from its address pools. */
@@ -66,7 +67,9 @@ export interface NetworkApi {
   networkProblem(specs: readonly NetworkSpec[], options?: DockerCallOptions): Promise<string | undefined>;
   /** Returns how many more networks the address pools allow at most. */
   freeSubnets(options?: DockerCallOptions): Promise<number>;
-  /** Removes the networks of a compose project, except those with running containers. */
+  /** Returns the names of the containers that relay a project's links, in any state. */
+  linkRelays(project: string, options?: DockerCallOptions): Promise<string[]>;
+  /** Removes the relays of a compose project, and its networks that have no running containers. */
   removeNetworks(project: string, options?: DockerCallOptions): Promise<void>;
   /** Returns network -> names of the containers that are attached, or will be when they start. */
   containersByNetwork(options?: DockerCallOptions): Promise<Map<string, string[]>>;
@@ -75,10 +78,11 @@ export interface NetworkApi {
   /**
    * Creates the missing networks with the host's MTU, if that is below Docker's default. With
    * `hasFixedRange`, it creates them in any case, and reserves half of each subnet for fixed addresses.
+   * With `isRequired`, it also creates them in any case.
    */
   createPlainNetworks(
     networks: readonly PlainNetwork[],
-    options: DockerCallOptions & { hasFixedRange: boolean },
+    options: DockerCallOptions & { hasFixedRange: boolean; isRequired?: boolean },
   ): Promise<void>;
   projectNetworks(project: string, options?: DockerCallOptions): Promise<ProjectNetwork[]>;
   /**
@@ -237,6 +241,13 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       docker.getNetwork(network).connect({ Container: container, EndpointConfig, abortSignal } as object),
     );
 
+  const linkRelays: NetworkApi['linkRelays'] = (project, options) =>
+    call('list containers', options, async (abortSignal) => {
+      const filters = { name: [`^${linkRelayPrefix(project)}`] };
+      const found = await docker.listContainers({ all: true, filters, abortSignal });
+      return found.map(({ Names }) => (Names[0] ?? '').replace(/^\//, ''));
+    });
+
   return {
     networks: async (options) => (await list({}, options)).map(({ Name }) => Name),
 
@@ -252,7 +263,15 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       return countFreeSubnets(pools, subnetsOf(used));
     },
 
+    linkRelays,
+
     async removeNetworks(project, options) {
+      for (const name of await linkRelays(project, options))
+        await ignoreDockerStatus(
+          call(`remove container ${name}`, options, (abortSignal) =>
+            docker.getContainer(name).remove({ force: true, abortSignal }),
+          ),
+        );
       for (const { Id, Name } of await list({ label: [`com.docker.compose.project=${project}`] }, options))
         await remove(Id, Name, options, [404, IN_USE_STATUS]);
     },
@@ -284,7 +303,7 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       await retry(create, { intervalMs: 200, timeoutMs: 2_000 }, options.signal);
     },
 
-    async createPlainNetworks(networks, { hasFixedRange, ...options }) {
+    async createPlainNetworks(networks, { hasFixedRange, isRequired, ...options }) {
       if (networks.length === 0) return;
       const existing = await list({}, options);
       const mtu = hostMtuOf(existing);
@@ -300,7 +319,7 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
           EnableIPv6: hasIpv6,
         };
         if (hasFixedRange) await withoutOtherProbes(() => createWithFixedRange(network, options));
-        else if (hasLowMtu) await createBridge(network, options);
+        else if (hasLowMtu || isRequired) await createBridge(network, options);
       }
     },
 

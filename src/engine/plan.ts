@@ -40,6 +40,8 @@ export const operationName = z.enum([
   'rename',
   'protect',
   'unprotect',
+  'link',
+  'unlink',
   'configure',
   'stop',
   'start',

@@ -30,6 +30,7 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
     | 'history-not-copied'
     | 'freeze-long'
     | 'bind-address-missing'
+    | 'link-broken'
     | 'site-exposed'
     | 'service-name-ambiguous';
 }

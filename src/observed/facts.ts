@@ -61,6 +61,9 @@ export const OFFLINE_PREVIEW_CAPABILITY = 'offline-previews';
 /** The node sets `COVEY_DOMAIN`, which the apps from templates use. */
 export const TEMPLATES_CAPABILITY = 'templates';
 
+/** The peer runs the relays of links, and forwards links between nodes. */
+export const LINKS_CAPABILITY = 'links';
+
 /** The peer passes a variable `SERVICE:NAME` to its service. */
 export const SERVICE_VARIABLES_CAPABILITY = 'service-variables';
 

@@ -14,6 +14,7 @@ import { filesFeature } from '../handlers/files/feature.ts';
 import { followFeature } from '../handlers/follow/feature.ts';
 import { imagesFeature } from '../handlers/images/feature.ts';
 import { ingressFeature } from '../handlers/ingress/feature.ts';
+import { linksFeature } from '../handlers/links/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
 import { nodesFeature } from '../handlers/nodes/feature.ts';
 import { operationsFeature } from '../handlers/operations/feature.ts';
@@ -48,7 +49,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const ingress = ingressFeature(core, secrets);
   const tenants = tenantsFeature(core, ingress);
   const certificates = certificatesFeature(core, ingress);
-  const releases = releasesFeature(core, secrets, tenants, volumes);
+  const links = linksFeature(core);
+  const releases = releasesFeature(core, secrets, tenants, volumes, links);
   const follow = followFeature(core, access, secrets, releases, volumes);
   const disks = await disksFeature(core);
   const catalog = catalogFeature(core);
@@ -91,6 +93,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     tenants,
     containers,
     routesFeature(core, access, secrets, releases),
+    links,
     ingress,
     sites,
     releases,

@@ -144,7 +144,7 @@ export function separationWarnings(
         node: app.master,
         subject: other.name,
         message: `${app.name} on ${app.master} and ${other.name} on ${other.master} cannot share the ${resource}, because it does not span nodes.`,
-        fix: fixFor(other),
+        fix: `${fixFor(other)}${linkAdvice(resource)}`,
       }),
     ),
     ...divergingPartnersOf(app, apps).map(({ other, resource }) =>
@@ -152,8 +152,14 @@ export function separationWarnings(
         node: app.slave,
         subject: other.name,
         message: `${app.name} shares the ${resource} with ${other.name}, but they would fail over to different nodes: ${app.slave} and ${other.slave}.`,
-        fix: `To give them the same slave, run \`${isMoving && live.includes(other.slave) ? joinCommand(app, other) : commandFor(other, 'slave')}\` afterwards.`,
+        fix: `To give them the same slave, run \`${isMoving && live.includes(other.slave) ? joinCommand(app, other) : commandFor(other, 'slave')}\` afterwards.${linkAdvice(resource)}`,
       }),
     ),
   ];
 }
+
+/** Returns a sentence to append to the advice about a shared resource, or an empty string if it is no network. */
+export const linkAdvice = (resource: string): string =>
+  resource.startsWith('network ')
+    ? ' Unlike a network, a link works between nodes: `covey app link APP TARGET PORT`.'
+    : '';

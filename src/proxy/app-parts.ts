@@ -4,6 +4,7 @@ import type { AppRecord } from '../app/record.ts';
 import { siteHosts } from '../app/shared-hosts.ts';
 import { isAppStopped, isBalancingSuspended, stoppedSiteIndexes } from '../app/stopped.ts';
 import { appsWithWildcardIn } from '../cluster/app-queries.ts';
+import { linksTo } from '../cluster/links.ts';
 import {
   appIn,
   type ClusterView,
@@ -21,6 +22,7 @@ import { wildcardFor } from '../render/wildcards.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
+import { haproxyLinksTo } from './links.ts';
 import { withProtectionOf } from './protection.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
@@ -61,17 +63,19 @@ export function createAppPartsBuilder({
     render(app);
     return app;
   });
-  const haproxyOf = cachePerRecord((name, record, { maintenance, place: cutover, replicas, spread }) => {
-    const plain = buildHaproxyApp(name, record, maintenance);
-    const replication = { ...(replicas && { replicas }), ...(spread && { spread }) };
-    const app =
-      cutover || replicas || spread
-        ? { ...plain, ...replication, ...(cutover && cutoverFields(plain, cutover)) }
-        : plain;
-    haproxyText(app);
-    hostsOfDomains(name, app.domains);
-    return app;
-  });
+  const haproxyOf = cachePerRecord(
+    (name, record, { maintenance, place: cutover, replicas, spread, links }) => {
+      const plain = { ...buildHaproxyApp(name, record, maintenance), ...(links && { links }) };
+      const replication = { ...(replicas && { replicas }), ...(spread && { spread }) };
+      const app =
+        cutover || replicas || spread
+          ? { ...plain, ...replication, ...(cutover && cutoverFields(plain, cutover)) }
+          : plain;
+      haproxyText(app);
+      hostsOfDomains(name, app.domains);
+      return app;
+    },
+  );
 
   /** The parts of apps that depend on nothing but the record, which is true for most apps. */
   const plainParts = new WeakMap<ViewedApp, PartsOfApp>();
@@ -79,7 +83,11 @@ export function createAppPartsBuilder({
   /** An unreadable record yields errors, so the app keeps its live parts. */
   function partsOfApp(view: ClusterView, app: ViewedApp): PartsOfApp {
     const { name } = app;
-    const isPlain = !view.holds?.has(name) && !view.maintenance.has(name) && !view.replicas?.has(name);
+    const isPlain =
+      !view.holds?.has(name) &&
+      !view.maintenance.has(name) &&
+      !view.replicas?.has(name) &&
+      linksTo(view, name).length === 0;
     const cached = isPlain ? plainParts.get(app) : undefined;
     if (cached) return cached;
     if ('error' in app) return { site: { error: app.error }, route: { error: app.error } };
@@ -145,6 +153,7 @@ interface PartContext {
   /** Set only if this node is the app's master. */
   replicas: HaproxyApp['replicas'];
   spread: HaproxyApp['spread'];
+  links: HaproxyApp['links'];
 }
 
 type BuildPart<T> = (name: string, record: AppRecord, context: PartContext) => T;
@@ -154,8 +163,8 @@ function cachePerRecord<T>(build: BuildPart<T>): BuildPart<T> {
   const cacheOf = memoizeByObject((_: AppRecord): { last?: { key: string; part: T } } => ({}));
   return (name, record, context) => {
     const parts = cacheOf(record);
-    const { maintenance, place: cutover, replicas, spread } = context;
-    const key = cutover || replicas || spread ? JSON.stringify(context) : String(maintenance);
+    const { maintenance, place: cutover, replicas, spread, links } = context;
+    const key = cutover || replicas || spread || links ? JSON.stringify(context) : String(maintenance);
     if (parts.last?.key !== key) parts.last = { key, part: build(name, record, context) };
     return parts.last.part;
   };
@@ -168,6 +177,7 @@ function contextOf(view: ClusterView, app: RecordedApp, node: string): PartConte
     place: cutoverStateOf(view, app, node),
     replicas: record.master === node ? view.replicas?.get(name) : undefined,
     spread: spreadPorts(record, view.members),
+    links: haproxyLinksTo(view, name),
   };
 }
 
@@ -213,7 +223,7 @@ function cutoverFields(app: HaproxyApp, cutover: CutoverState): Partial<HaproxyA
     ...(waits && { waits }),
     ...(address !== undefined && { passesTo: address }),
     ...(isAside && !app.maintenance && { isAside, ...(passesTo && { sendsTo: passesTo }) }),
-    ...(ports && hasOwnPorts(app.haproxy ?? {}) && { ports }),
+    ...(ports && (app.links || hasOwnPorts(app.haproxy ?? {})) && { ports }),
   };
 }
 

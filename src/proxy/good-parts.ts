@@ -80,6 +80,7 @@ const storedSchema = z.object({
       passesTo: z.string().optional(),
       isAside: z.boolean().optional(),
       ports: z.enum(['closed', 'open']).optional(),
+      links: z.array(z.object({ id: z.string(), port: z.int() })).optional(),
       replicas: z.record(z.string(), z.int()).optional(),
       longer: z.number().optional(),
       spread: z

@@ -36,6 +36,7 @@ export interface NodeProxies {
   closeIdle: CaddyRequests['closeIdle'];
   balance: BalanceControl;
   standIn: SetReplacements;
+  pause: ProxyRoutes['pause'];
   /** Makes the proxies reload their complete configuration. */
   reload(): void;
   detour: CaddyDetour['detour'];

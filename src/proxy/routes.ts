@@ -10,6 +10,7 @@ import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
 import { createBalanceStates } from './balance-states.ts';
 import { withNextSites } from './cutover/next-sites.ts';
+import { type PauseState, withPauses } from './cutover/pauses.ts';
 import { withHoldsOfRenamedApps } from './cutover/renamed-apps.ts';
 import { createReplacementStates } from './replacement-states.ts';
 import type { SetReplacements } from './replacements.ts';
@@ -34,6 +35,12 @@ export interface ProxyRoutes {
    * @throws the signal's reason
    */
   standIn: SetReplacements;
+  /**
+   * Holds or releases an app's requests on this node without an operation, and resolves once the proxies
+   * do so. Undefined removes the pause.
+   * @throws the signal's reason
+   */
+  pause(app: string, state: PauseState | undefined, signal: AbortSignal): Promise<void>;
   /** Updates the list of this node's containers. */
   containers(containers: readonly RoutableContainer[]): void;
   /** Returns the newest view, or the stored one from the last run until the first update. */
@@ -75,6 +82,7 @@ export function createProxyRoutes(deps: {
   const states = createBalanceStates(deps.node);
   const standIns = createReplacementStates(deps.node);
   const revisions = createLocalRevisions();
+  const pauses = new Map<string, PauseState>();
   /** The newest view, with a controller that aborts when another view supersedes it. */
   const newest = createWatched<{ view: ClusterView | undefined; outdated: AbortController }>({
     view: undefined,
@@ -86,7 +94,8 @@ export function createProxyRoutes(deps: {
   const attempt = async (view: ClusterView, superseded: AbortSignal): Promise<boolean> => {
     try {
       const routed = withNextSites(view);
-      const quarantines = await applier.apply(withHoldsOfRenamedApps(routed), signal, superseded);
+      const held = withPauses(withHoldsOfRenamedApps(routed), pauses, deps.node);
+      const quarantines = await applier.apply(held, signal, superseded);
       served.applied(routed, quarantines);
       revisions.applied(view);
       progress = { hasApplied: true, behindSince: view === newest.get().view ? undefined : Date.now() };
@@ -158,6 +167,11 @@ export function createProxyRoutes(deps: {
     },
     standIn: async (app, replacements, until) => {
       standIns.set(app, replacements);
+      await pushAndWait(until);
+    },
+    pause: async (app, state, until) => {
+      if (state === undefined) pauses.delete(app);
+      else pauses.set(app, state);
       await pushAndWait(until);
     },
     containers: (containers) => {

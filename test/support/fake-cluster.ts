@@ -47,6 +47,8 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     source: '',
     importing: '',
     protections: [],
+    links: [],
+    linkedFrom: [],
     formerNames: [],
     allowedNodes: [],
     ...overrides,

@@ -56,6 +56,7 @@ export function requestForApp(
       return requestForApp(resolvedType, app);
     }
     if (name === 'app' || (name === 'name' && type.name === 'AppRef')) return app.name;
+    if (name === 'target' && type.name === 'LinkRequest') return app.name;
     if (name === 'apps') return [app.name];
     if (name === 'repo' || name === 'branch') return app[name];
     if (field.type === 'string') return '';

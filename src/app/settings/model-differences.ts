@@ -91,7 +91,7 @@ function networkDifferences(project: ChangedProject): SummaryDifference[] {
       'bridge-mode',
       servicesWhere(project, (now, declared) => isOnBridge(declared) && !isOnBridge(now)),
       (list) => `The app's default network replaces Docker's bridge for ${list}.`,
-      'To reach containers of other apps, share an `external` network.',
+      'To reach a service of another app, use `covey app link APP TARGET PORT`.',
     ),
     ...differenceFor(
       'shared-network',

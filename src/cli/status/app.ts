@@ -86,6 +86,8 @@ function recordText(
     ['generation', String(record.generation)],
     ['sites', record.urls.join(' ')],
     ['protected', protectionsText(record.protections)],
+    ['links', record.links.map(({ host, port, target }) => `${host}:${port} (${target})`).join(', ')],
+    ['used by', record.linkedFrom.map(({ app, service, port }) => `${app} (${service}:${port})`).join(', ')],
     ...settings,
     ['locked', lock === null ? '' : lockText(lock)],
     ['last', lastOperation === null ? '' : operationText(lastOperation)],

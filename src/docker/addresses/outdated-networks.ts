@@ -1,4 +1,5 @@
 // Compose recreates only the networks that it has created itself, and never moves a stopped container.
+
 import { CoveyError } from '../../lib/errors.ts';
 import {
   type DeclaredNetwork,
@@ -7,6 +8,7 @@ import {
 } from '../compose/plain-networks.ts';
 import { readReleaseModel } from '../compose/release-settings.ts';
 import type { Container, Engine } from '../engine.ts';
+import { isLinkRelayOf } from '../links/names.ts';
 import type { ProjectNetwork } from '../networks.ts';
 import type { ReleaseWithModel } from './fixed-addresses.ts';
 
@@ -19,8 +21,9 @@ interface OutdatedNetwork {
   name: string;
   /** Whether its definition has changed. Otherwise, it only has no fixed addresses yet. */
   isChanged: boolean;
-  /** The project's containers on it, and the names of all others. */
+  /** The project's containers on it, the names of its relays, and those of all others. */
   own: Container[];
+  relays: string[];
   foreign: string[];
 }
 
@@ -47,12 +50,18 @@ async function findOutdatedNetworks(
   if (outdated.length === 0) return [];
   const containers = await engine.containers({ project, signal });
   const members = await engine.containersByNetwork({ signal });
-  return outdated.map(({ name, isChanged }) => ({
-    name,
-    isChanged,
-    own: containers.filter(({ endpoints }) => name in endpoints),
-    foreign: (members.get(name) ?? []).filter((member) => !containers.some((each) => each.name === member)),
-  }));
+  return outdated.map(({ name, isChanged }) => {
+    const others = (members.get(name) ?? []).filter(
+      (member) => !containers.some((each) => each.name === member),
+    );
+    return {
+      name,
+      isChanged,
+      own: containers.filter(({ endpoints }) => name in endpoints),
+      relays: others.filter((member) => isLinkRelayOf(project, member)),
+      foreign: others.filter((member) => !isLinkRelayOf(project, member)),
+    };
+  });
 }
 
 /** Returns the networks that get fixed addresses as soon as a deploy restarts all services. */
@@ -78,7 +87,11 @@ export async function removeOutdatedNetworks(
   release: ReleaseWithModel,
   { isNewRelease, signal }: { isNewRelease: boolean; signal: AbortSignal },
 ): Promise<void> {
-  for (const { name, isChanged, own, foreign } of await findOutdatedNetworks(engine, release, signal)) {
+  for (const { name, isChanged, own, relays, foreign } of await findOutdatedNetworks(
+    engine,
+    release,
+    signal,
+  )) {
     if (isNewRelease && isChanged && foreign.length > 0)
       throw new CoveyError(
         'failed',
@@ -94,6 +107,7 @@ export async function removeOutdatedNetworks(
       if (!isStopped(container)) await engine.stopContainer(container.id, { signal });
       await engine.disconnect(name, container.id, { signal });
     }
+    for (const relay of relays) await engine.disconnect(name, relay, { signal });
     await engine.removeNetwork(name, { signal });
   }
 }

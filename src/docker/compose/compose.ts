@@ -81,6 +81,8 @@ export interface ComposeSettings {
   ) => Promise<void>;
   /** May create networks of a release before compose does. */
   createNetworks?: NetworkApi['createPlainNetworks'];
+  /** Runs the relays of a project's links, at the same times and after `createNetworks`. */
+  prepareLinks?: (project: string, model: unknown, signal: AbortSignal | undefined) => Promise<void>;
   /**
    * If absent, external secrets are left to compose, which fails to start services that use them.
    */
@@ -396,6 +398,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       hasFixedRange: hasFixedAddresses,
       signal,
     });
+    await settings.prepareLinks?.(project, model, signal);
     return startTimeoutMs(model);
   }
 

@@ -167,8 +167,8 @@ function flushInBackground(
  * are ignored, because they can last for hours and reconnect automatically. Caddy's current
  * configuration must still route to the containers.
  */
-async function waitForRequests(
-  { caddyRequests, cutover }: InFlightDeps,
+export async function waitForRequests(
+  { caddyRequests, cutover }: Pick<InFlightDeps, 'caddyRequests' | 'cutover'>,
   { hostsOf, heldFor, direct }: { hostsOf: HostsOf; heldFor: number; direct: boolean | undefined },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {

@@ -101,6 +101,8 @@ export const surveyResult = z.object({
   answers: z.object({ http: z.boolean(), https: z.boolean() }).optional(),
   /** Whether the node's settings enable holding requests while an app is stopped. */
   holds: z.boolean(),
+  /** Set if other apps are linked to the app: its name, and the services that they use. */
+  linked: z.object({ name: z.string(), services: z.array(z.string()) }).optional(),
   /** Whether containers can be created before the app arrives, because it has none here. */
   creates: z.boolean(),
   /** The app's writable anonymous volumes, as `service:/path`. */
@@ -174,6 +176,8 @@ interface SurveyDeps extends VolumeDeps {
   driver: string;
   /** Returns the app's volumes of which a failover needs one complete snapshot set. */
   setVolumesOf?: (app: string) => readonly string[];
+  /** Returns the app's services to which other apps are linked. */
+  linkedServicesOf?: (app: string) => string[];
 }
 
 /**
@@ -235,6 +239,7 @@ export const surveyStep = defineNodeStep({
     const blocked = (await store.blockingLeftovers())
       .filter(({ volume }) => volumes.includes(volume))
       .map(blockedWarning);
+    const linkedServices = deps.linkedServicesOf?.(name) ?? [];
     return {
       volumes: volumes.filter((volume) => existing.has(volume)),
       outsideStore: await volumesOutsideStore(
@@ -270,6 +275,7 @@ export const surveyStep = defineNodeStep({
         },
       }),
       holds: cutover.hold > 0,
+      ...(linkedServices.length > 0 && { linked: { name, services: linkedServices } }),
       creates: containers.length === 0,
       unnamed: writableAnonymousVolumes(containers),
       ...(action.mounted && { mounted: mountsOf(containers) }),

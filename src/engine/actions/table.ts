@@ -31,6 +31,7 @@ import { inspectStep } from './inspect.ts';
 import { type CoordinatorStepKind, type NodeStepKind, releaseLocationFields } from './kind.ts';
 import { saveLastStateStep } from './last-state.ts';
 import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
+import { linksStep, pauseClientsStep } from './links.ts';
 import { compareStep } from './partial/compare.ts';
 import { detachStep, prepareStep } from './partial/prepare.ts';
 import { baselineStep } from './readiness/baseline.ts';
@@ -66,6 +67,7 @@ export const proxySteps = stepGroup(checkStep, baselineStep, drainStep, balanceS
 export const lifecycleSteps = stepGroup(haltStep, resumeStep, restartStep);
 export const certificateSteps = stepGroup(certificatesStep);
 export const registrationSteps = stepGroup(registerStep);
+export const linkSteps = stepGroup(linksStep, pauseClientsStep);
 export const tenantSteps = stepGroup(admitStep);
 export const volumeSteps = stepGroup(
   snapshotStep,
@@ -100,6 +102,7 @@ export const stepKinds = [
   ...certificateSteps.kinds,
   ...registrationSteps.kinds,
   ...tenantSteps.kinds,
+  ...linkSteps.kinds,
   ...volumeSteps.kinds,
   ...transferSteps.kinds,
   ...cleanupSteps.kinds,

@@ -163,6 +163,8 @@ export const OPERATION_KINDS = [
   'rename',
   'protect',
   'unprotect',
+  'link',
+  'unlink',
   'configure',
   'replica',
   'rollback',

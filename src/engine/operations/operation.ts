@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Tenant } from '../../access/people.ts';
 import type { OperationDraft } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
@@ -23,6 +24,7 @@ import { createCoordinator } from './coordinate.ts';
 import { dataRiskError } from './data-risk-error.ts';
 import { assertInDeployScope, deployScopeError } from './deploy-scope.ts';
 import { loadDestroyedRevision, restoreKnownRecord } from './known-record.ts';
+import { linkWarnings } from './link-warnings.ts';
 import { acquireOperationLocks, type OperationLocks } from './locks.ts';
 import { isAutomaticOperation, openOperationLog, removeOldHistories } from './log.ts';
 import { assertTenantOwnsApp } from './ownership.ts';
@@ -177,7 +179,10 @@ async function runWithLocks(
       execute: async (plan, existing, change, deployId) => {
         const placement = placementOf(existing, change);
         const { accepted, open } = splitAcceptedWarnings(
-          plan.warnings,
+          [
+            ...plan.warnings,
+            ...linkWarnings(plan, recordUpdateOf(change)?.record, ifAvailable(deps.memory.view)),
+          ],
           existing?.record.accepted_warnings?.plan ?? [],
           { isMove: placement.from?.master !== placement.to?.master },
         );

@@ -40,6 +40,9 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     ...(appModelOf(old).managesTraffic && { running: { project, sites } }),
     ...(needsNextSites(cutover) && { next: JSON.stringify(next) }),
   } as const;
+  const { linked } = cutover.survey;
+  if (linked)
+    steps.add(from, 'wait for the requests of linked apps', { kind: 'pause-clients', name: linked.name });
   steps.add(from, `hold new requests${from === to ? '' : ` on ${to}`}`, hold);
   steps.add(from, 'wait for in-flight requests', {
     kind: 'drain',
@@ -126,7 +129,7 @@ function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boo
   // If only one of the two releases has a site, its clients would wait in vain.
   const isServed =
     hasSite(old) === hasSite(next) &&
-    (hasSite(old) || [old, next].every(({ haproxy }) => hasOwnPorts(haproxy)));
+    (hasSite(old) || survey.linked !== undefined || [old, next].every(({ haproxy }) => hasOwnPorts(haproxy)));
   const showsMaintenancePage = inMaintenance || isAppStopped(old);
   return isServed && survey.running && !showsMaintenancePage && survey.holds && nextSurvey.holds;
 }

@@ -29,6 +29,7 @@ import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
   addAdmit,
   addCleanup,
+  addFirstLinks,
   addHaltAfterScripts,
   addLastStateSaving,
   addPrune,
@@ -72,6 +73,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
     addSlaveFetch(steps, input);
     return addBuild(steps, input, startFirst);
   });
+  addFirstLinks(steps, input);
   steps.add(master, 'validate the proxy configuration', {
     kind: 'check',
     name,

@@ -74,6 +74,8 @@ function findStartFirstObstacle(
     ...servers.filter(({ service }) => isServiceStopped(record, service)),
   ];
   if (unfit.length > 0) return `${namesOf([...new Set(unfit)]).join(', ')} cannot be replaced side by side`;
+  if (servers.some(({ service }) => survey.linked?.services.includes(service)))
+    return 'other apps are linked to it';
   const caching = kept.filter(({ cachesAddresses }) => cachesAddresses);
   if (caching.length > 0) return `${namesOf(caching).join(', ')} would keep the address of the old container`;
   const entries = [record, existing?.record].flatMap((each) => Object.keys(each?.haproxy ?? {}));

@@ -355,3 +355,14 @@ export function knownGoodServices(input: DeployInput, newVolumes: readonly strin
     .map(([service, image]) => [service, isRebuilt && release.built.includes(service) ? null : image]);
   return Object.fromEntries(known);
 }
+
+/** Adds the step that passes the links to the master if no node has a record with them, as in a rename. */
+export function addFirstLinks(
+  steps: PlanBuilder,
+  { existing, identity, releaseDir, record }: DeployInput,
+): void {
+  const { links, master } = record;
+  if (existing || !links?.length) return;
+  const release = { folder: releaseDir, project: identity.project };
+  steps.add(master, 'prepare the links', { kind: 'links', ...release, links, before: [] });
+}

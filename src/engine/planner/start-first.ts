@@ -40,6 +40,8 @@ export function findStartFirstDeploy(input: DeployInput): StartFirstDeploy | str
   if (changed.length > 0) return `${list(changed)} may change too`;
   if ([old, record].some(({ balanced }) => balanced)) return 'the app runs on several nodes';
   if ([old, record].some(({ haproxy }) => Object.keys(haproxy).length > 0)) return 'the app uses HAPROXY';
+  if (survey.linked?.services.some((service) => !kept.includes(service)))
+    return 'other apps are linked to it';
   if (!hasSameVolumes(old, input)) return "the app's volumes change";
   const staying = survey.containers.filter(({ service }) => kept.includes(service));
   const replaced = survey.containers.filter(({ service }) => !kept.includes(service));

@@ -36,6 +36,7 @@ export function findOtherWriters(
   running: readonly ComparedService[],
 ): string[] {
   const isPublished = (name: string) =>
+    survey.linked?.services.includes(name) ||
     release.summary?.ports.some(({ service, reach }) => service === name && reach !== 'closed');
   const services = running.filter(({ service, isPrivateStore }) => !isPrivateStore || isPublished(service));
   const containers = (survey.others ?? []).flatMap(({ value, writer }) =>

@@ -1,4 +1,5 @@
 import { REHEARSAL_PREFIX } from '../../app/keys.ts';
+import { linksTo } from '../../cluster/links.ts';
 import { recordOf } from '../../cluster/view.ts';
 import { readDockerDisk } from '../../docker/disk.ts';
 import { createMountAccess } from '../../docker/mount-access.ts';
@@ -133,6 +134,7 @@ export function appsFeature(
         driver: config.driver.name,
         balance: proxies.balance,
         setVolumesOf: (app) => failoverSetVolumesIn(watched.view.get(), app),
+        linkedServicesOf: (app) => linksTo(watched.view.get(), app).map(({ link }) => link.service),
         host,
         checkStandby: standby.check,
         releaseNeedsOf: async (name, signal) => {

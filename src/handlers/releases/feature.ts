@@ -9,6 +9,7 @@ import { createGit, type Git } from '../../git/git.ts';
 import { createPushedRepositories } from '../../git/pushed-repositories.ts';
 import { listReleaseDirs } from '../../lib/release-dirs.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { LinksFeature } from '../links/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { TenantsFeature } from '../tenants/index.ts';
 import type { VolumesFeature } from '../volumes/index.ts';
@@ -37,6 +38,7 @@ export function releasesFeature(
   { files }: SecretsFeature,
   { tenants, prepareOffline }: TenantsFeature,
   { pace }: VolumesFeature,
+  { prepareLinks }: LinksFeature,
 ): ReleasesFeature {
   const { config, docker, peers, cluster, assembled } = core;
   const { node, kv, deployRoot, logger } = cluster;
@@ -60,6 +62,7 @@ export function releasesFeature(
     driver: config.driver.name,
     joinNetwork: tenants.join,
     prepareOffline,
+    prepareLinks,
     createNetworks: (networks, options) => docker.createPlainNetworks(networks, options),
   });
   const compose = composeWithRemovalHook(plainCompose, async (target) => {

@@ -6,6 +6,7 @@ import { siteUrls } from '../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../app/stopped.ts';
 import { updateScheduleOf } from '../../app/update-schedule.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
+import { describeLinksOf } from '../../cluster/links.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
@@ -96,6 +97,7 @@ function appRows(
     services: Object.keys(record.ct).toSorted(),
     ...(record.protection?.length && { protections: describeProtection(record.protection) }),
     ...(record.former_names?.length && { formerNames: record.former_names.map((each) => each.name) }),
+    ...describeLinksOf(memory.view(), { name, record }),
     volumes: record.volumes,
     maintenance: inMaintenance.has(name),
     ...stopFieldsOf(record),

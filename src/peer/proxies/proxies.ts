@@ -39,12 +39,14 @@ import { createGoodPartsStore } from '../../proxy/good-parts.ts';
 import { containerAddresses, resolveContainerName, serveContainerDns } from '../../proxy/haproxy/dns.ts';
 import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
 import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
+import { resolveLinkServer } from '../../proxy/links.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
 import { type OutageCertificates, serveOutagePage } from '../../proxy/outage-page.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
 import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
+import { linkIdInServerName } from '../../render/haproxy/links.ts';
 import type { TlsKeys } from '../../rpc/tls.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
@@ -242,11 +244,14 @@ export async function startProxies(deps: {
   );
 
   let addresses: ReadonlyMap<string, string> | undefined;
+  /** A linked service need not be on a network of the proxies. */
+  let linkAddresses: typeof addresses;
   const watching = watchContainers(
     { engine, names: [config.haproxyContainer, config.caddyContainer], logger, signal },
     (containers) => {
       const named = containers.map((each) => ({ ...each, first: canonicalContainerName(each) }));
       addresses = containerAddresses(named, CLUSTER_NETWORK, isTenantNetwork);
+      linkAddresses = containerAddresses(named, '', () => true);
       const wasFailing = haproxyFailsToStart();
       currentContainers = containers;
       if (!wasFailing && haproxyFailsToStart()) {
@@ -259,9 +264,12 @@ export async function startProxies(deps: {
     },
     () => routes.reapply(),
   );
-  const dnsServer = await serveContainerDns(DNS_ADDRESS, (name) =>
-    resolveContainerName(name, addresses, view()),
-  );
+  const dnsServer = await serveContainerDns(DNS_ADDRESS, (name) => {
+    const link = linkIdInServerName(name);
+    return link
+      ? resolveLinkServer(link, linkAddresses, view())
+      : resolveContainerName(name, addresses, view());
+  });
 
   const current = (): ClusterView => {
     const now = view();
@@ -301,6 +309,7 @@ export async function startProxies(deps: {
     requests: caddy.requests,
     closeIdle: caddy.closeIdle,
     standIn: routes.standIn,
+    pause: routes.pause,
     balance: {
       set: routes.balance,
       isServing: async (app, scheme, until) => {

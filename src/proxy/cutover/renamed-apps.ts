@@ -31,6 +31,8 @@ export function withHoldsOfRenamedApps(view: ClusterView): ClusterView {
       haproxy: {},
       ct: {},
       protection: null,
+      links: null,
+      former_names: null,
     };
     placeholders.set(former, { name: former, index, record: withoutRoutes });
     if (!holds.has(name)) holds.set(name, { ...hold, exitKeys: formerExitKeys(former, app) });

@@ -10,6 +10,7 @@ import {
   swarmSections,
 } from './frame.ts';
 import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } from './hold.ts';
+import { type HaproxyLink, linkSections } from './links.ts';
 import { tunnelSections } from './node-tls.ts';
 import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
 import { portChannelSections, tunneledServers } from './port-tunnels.ts';
@@ -41,6 +42,8 @@ export interface HaproxyApp extends RoutedApp, HaproxyHold {
    * requests.
    */
   readonly ports?: HoldGateState;
+  /** The links of other apps that lead to this one. They are held like its ports. */
+  readonly links?: readonly HaproxyLink[];
   /** After a rename: backend -> the former app and backend name, which determine its exit. */
   readonly exitKeys?: Readonly<Record<string, string>>;
   /**
@@ -120,6 +123,7 @@ export function renderHaproxy(input: HaproxyInput): string {
       parts.flatMap((part) => part.httpsRules),
       balanced,
       hasWildcards,
+      apps.some(({ links }) => links),
     ),
     ...(apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
     ...tunnelSections(settings),
@@ -179,8 +183,9 @@ export function renderHaproxyApp(
   });
   const channels = portChannelSections(app, !app.maintenance && ports !== 'closed', settings);
   const parts = channels.length > 0 ? { ...own, channels } : own;
-  if (app.waits === undefined && app.passesTo === undefined) return parts;
-  return { ...parts, sections: [...parts.sections, ...holdSections(name, app, settings)] };
+  const holds =
+    app.waits === undefined && app.passesTo === undefined ? [] : holdSections(name, app, settings);
+  return { ...parts, sections: [...parts.sections, ...linkSections(app, node, settings), ...holds] };
 }
 
 /** Renders one swarm key's part of haproxy.cfg. Throws like `renderHaproxyParts`. */

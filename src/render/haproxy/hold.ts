@@ -174,7 +174,7 @@ const DNS_WAIT = '1s';
  * Delays a connection while its backend has no server, because HAProxy would close it. Only the rule's
  * condition matters. Its action is a no-op instead of `accept`, which would skip the app's own rules.
  */
-const AWAIT_SERVER_LINES = [
+export const AWAIT_SERVER_LINES = [
   `tcp-request inspect-delay ${DNS_WAIT}`,
   'tcp-request content unset-var(txn.none) if { nbsrv gt 0 } || WAIT_END',
 ];

@@ -89,11 +89,13 @@ export function httpNodeAuthentication(settings: HaproxySettings, isHealthCheck:
 }
 
 /** Returns the first rules of the built-in HTTPS frontend, which authenticate other nodes. */
-export function httpsNodeAuthentication(settings: HaproxySettings): string[] {
+export function httpsNodeAuthentication(settings: HaproxySettings, linkRules: readonly string[]): string[] {
   const { nodeTls } = settings;
-  if (nodeTls === undefined) return requireNodeSecret(settings, 'tcp-request session reject', IS_NODE_PORT);
+  if (nodeTls === undefined)
+    return [...requireNodeSecret(settings, 'tcp-request session reject', IS_NODE_PORT), ...linkRules];
   return [
     ...tlsListener(settings, 'https'),
+    ...linkRules,
     `tcp-request content set-var(txn.alpn) req.ssl_alpn if ${IS_NODE_PORT} { req.ssl_alpn -m found }`,
     `tcp-request content accept if ${IS_TUNNEL}`,
     ...(nodeTls.isRequired
@@ -108,6 +110,33 @@ export const tunnelBackendRules = ({ nodeTls }: HaproxySettings): string[] =>
 
 /** Returns the backend that receives the decrypted connections of a channel that starts with `port-`. */
 export const portChannelBackend = (channel: string): string => `decrypted-${channel}`;
+
+export const linkChannel = (id: string): string => `port-link-${id}`;
+
+/** The PROXY protocol field with the ID of a link, in a connection that is not encrypted. */
+const LINK_TLV = 0xe7;
+
+/** Returns the options of a link's server on a node to which this one cannot encrypt. */
+export const plainLinkServerOptions = (id: string, settings: HaproxySettings): string =>
+  `${nodeServerOptions(settings)} set-proxy-v2-tlv-fmt(${LINK_TLV}) ${id}`;
+
+/**
+ * Returns the rules of the built-in HTTPS frontend that accept links without encryption, while the node
+ * accepts any such traffic. They come before the rules that wait for data, because a server may speak first.
+ */
+export function plainLinkRules({ nodeTls, proof }: HaproxySettings): { before: string[]; rules: string[] } {
+  if (nodeTls?.isRequired) return { before: [], rules: [] };
+  const isLink = '{ var(sess.link) -m found }';
+  const before = [
+    `tcp-request session set-var(sess.link) fc_pp_tlv(${LINK_TLV}) if ${IS_NODE_PORT}`,
+    ...requireNodeSecret({ proof }, 'tcp-request session reject', isLink),
+    `tcp-request content accept if ${isLink}`,
+  ];
+  return {
+    before,
+    rules: [`use_backend ${portChannelBackend(linkChannel('%[var(sess.link)]'))} if ${isLink}`],
+  };
+}
 
 /** Renders the backends that lead to the TLS listeners, and the listener for the ports of apps. */
 export function tunnelSections(settings: HaproxySettings): string[] {

@@ -284,6 +284,8 @@ export const commandCases: Record<string, Case> = {
   start: { args: ['shop', 'web'], handlers: { Start: operation }, lastLine: deployOutcome },
   restart: { args: ['shop'], handlers: { Restart: operation }, lastLine: deployOutcome },
   rename: { args: ['shop', 'store'], handlers: { Rename: operation }, lastLine: deployOutcome },
+  'app link': { args: ['shop', 'shop', '5432'], handlers: { Link: operation }, lastLine: deployOutcome },
+  'app unlink': { args: ['shop', 'shop'], handlers: { Link: operation }, lastLine: deployOutcome },
   render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
   doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
   'test-notification': {
@@ -308,7 +310,12 @@ export const commandCases: Record<string, Case> = {
 export async function expectErrorAsJson(command: string): Promise<void> {
   const served = await startFakePeer({});
   const args = commandCases[command]?.args ?? [];
-  const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...peerArgs(served)]);
+  const { stdout, stderr, exitCode } = await covey([
+    ...command.split(' '),
+    ...args,
+    '--json',
+    ...peerArgs(served),
+  ]);
   expect({ stdout, exitCode }).toEqual({ stdout: '', exitCode: 72 });
   expect(JSON.parse(stderr)).toEqual({ error: { code: 'refused', message: 'not in this test' } });
 }

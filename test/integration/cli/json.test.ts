@@ -66,7 +66,12 @@ function expectDescribed(command: string, document: unknown): void {
 describe.each(Object.entries(commandCases))('%s --json', (command, { args, handlers, lastLine }) => {
   test('prints the result as its last line', async () => {
     const served = await startFakePeer(handlers);
-    const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...peerArgs(served)]);
+    const { stdout, stderr, exitCode } = await covey([
+      ...command.split(' '),
+      ...args,
+      '--json',
+      ...peerArgs(served),
+    ]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(lines(stdout).at(-1)).toMatchObject(lastLine);
     expect(lines(stdout)).toHaveLength(lastLine === deployOutcome ? deployProgress.length : 1);

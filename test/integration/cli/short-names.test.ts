@@ -74,6 +74,9 @@ async function run(
     async *RestoreInto({ app: target, source }) {
       yield select(source, target);
     },
+    async *Link({ app: client, target }) {
+      yield select(client, target);
+    },
     Rollback: stream,
     Rename: stream,
     Restart: stream,

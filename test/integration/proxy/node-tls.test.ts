@@ -13,7 +13,9 @@ import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { MINUTE_MS } from '../../../src/lib/durations.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { openNodeTlsNegotiation } from '../../../src/peer/proxies/node-tls.ts';
+import { serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
 import { createProxyRoutes } from '../../../src/proxy/routes.ts';
+import { linkSocket } from '../../../src/render/haproxy/links.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import type { TlsKeys } from '../../../src/rpc/tls.ts';
 import { startConsul } from '../../support/consul.ts';
@@ -37,6 +39,7 @@ const PORTS = {
   member: 2206,
   check: 2207,
 };
+const LINK_ID = 'ab'.repeat(16);
 const WAIT = { timeout: 60_000, interval: 100 };
 const GET = 'GET / HTTP/1.1\r\nHost: site.test\r\nConnection: close\r\n\r\n';
 
@@ -52,6 +55,7 @@ let keys: Record<Name, TlsKeys>;
 let kv: Kv;
 let web: Upstream;
 let echo: Upstream;
+let nameserver: string;
 let clockOffsetMs = 0;
 
 const caDirectory = (name = 'ca') => join(nodes.n1.settings.state, name);
@@ -105,6 +109,16 @@ function records() {
       balanced: { nodes: ['n2', 'n1'], services: ['web'], hosts: ['balanced.test'] },
     },
     db: {
+      links: [
+        {
+          id: LINK_ID,
+          app: 'site',
+          at: 0,
+          service: 'echo',
+          port: target(echo).port,
+          host: 'echo.site.internal',
+        },
+      ],
       domains: [],
       caddyfile: '',
       ct: { db: 'db-1' },
@@ -128,7 +142,7 @@ async function startPeer(node: Name, { isOld = false, isInsecure = false } = {})
   const nodeTls = isOld
     ? undefined
     : await openNodeTlsNegotiation({ node, state, tls, kv, olderNodes, logger, now });
-  const haproxySettings = { ...haproxyDefaults, proof: NODE_SECRET };
+  const haproxySettings = { ...haproxyDefaults, proof: NODE_SECRET, nameserver };
   const applier = nodeApplier(node, nodes[node], state, { haproxySettings, ...(nodeTls && { nodeTls }) });
   const served = createServedRoutes();
   const lastKnown = openSourcesCache(state, logger);
@@ -175,6 +189,27 @@ async function exchange(port: number, data: string): Promise<string> {
   return (await socket.setEncoding('utf8').end(data).toArray()).join('');
 }
 
+/** Uses the link on n1 as its relay does, and waits for the greeting before it sends anything. */
+async function exchangeOverLink(data: string): Promise<string> {
+  // The limit is below the time for which the frontend for nodes waits for a client's first bytes.
+  const socket = connect({ path: linkSocket(nodes.n1.run, LINK_ID), signal: AbortSignal.timeout(4_500) });
+  socket.setEncoding('utf8').write('PROXY TCP4 192.0.2.9 192.0.2.1 5 80\r\n');
+  await once(socket, 'readable');
+  return (await socket.end(data).toArray()).join('');
+}
+
+/** Connects to n2 with the PROXY header of a node that cannot encrypt, and returns the response. */
+async function sendToLinkWithoutTls(secret: string | undefined): Promise<string> {
+  const field = (type: number, text: string) => Buffer.from([type, 0, text.length, ...Buffer.from(text)]);
+  const addresses = Buffer.from([192, 0, 2, 9, 192, 0, 2, 1, 0, 5, 0, 80]);
+  const body = Buffer.concat([addresses, ...(secret ? [field(0xe5, secret)] : []), field(0xe7, LINK_ID)]);
+  const header = Buffer.from([...Buffer.from('\r\n\r\n\0\r\nQUIT\n'), 0x21, 0x11, 0, body.length]);
+  const socket = connect({ host: nodes.n2.address, port: 1443, signal: AbortSignal.timeout(20_000) });
+  socket.setEncoding('utf8').end(Buffer.concat([header, body, Buffer.from('text')]));
+  // A rejection may reset the connection.
+  return (await socket.toArray().catch(() => [])).join('');
+}
+
 const memberAt = async (port: number, via: Name = 'n1') =>
   /^member: (\S+)/m.exec(await sendTcp(nodes[via].address, port, GET))?.[1];
 
@@ -187,6 +222,7 @@ async function expectAllPathsWork(): Promise<void> {
   expect((await visitAt(address, 'http', 'rule.test')).status).toBe(200);
   expect(await sendTcp(address, PORTS.http, GET)).toMatch(/^HTTP\/1.1 200/);
   expect(await exchange(PORTS.echo, 'text')).toBe('hello text');
+  expect(await exchangeOverLink('text')).toBe('hello text');
   expect(await exchange(PORTS.proxied, 'text')).toMatch(
     new RegExp(`^hello PROXY TCP4 ${client} ${address} \\d+ ${PORTS.proxied}\r\ntext$`),
   );
@@ -245,6 +281,11 @@ beforeAll(async () => {
       .on('end', () => socket.end(Buffer.concat(chunks)));
   });
   echo = cleanup.adopt(await listening(server), (each) => each.close());
+  const gateway = target(echo).ct ?? '';
+  const dns = await serveContainerDns({ host: gateway, port: 0 }, (name) =>
+    name.startsWith(LINK_ID) ? [gateway] : 'none',
+  );
+  nameserver = `${gateway}:${cleanup.adopt(dns, (each) => each.close()).port}`;
   cleanup.defer(async () => {
     for (const { stop } of peers.values()) await stop();
   });
@@ -254,6 +295,12 @@ beforeAll(async () => {
   }, WAIT);
 });
 afterAll(() => cleanup.disposeAsync());
+
+it('a link without TLS needs the secret of the nodes', async () => {
+  expect(await sendToLinkWithoutTls(NODE_SECRET.secret)).toBe('hello text');
+  expect(await sendToLinkWithoutTls('0'.repeat(NODE_SECRET.secret.length))).toBe('');
+  expect(await sendToLinkWithoutTls(undefined)).toBe('');
+});
 
 it('a rolling upgrade ends with required TLS and without the secret, and loses no request', async () => {
   await withoutFailedRequest(async () => {
@@ -292,6 +339,12 @@ describe('with required TLS', () => {
       for (const other of others) expect((await requestAs(other, channel)).response).toBe('');
     },
   );
+
+  it('a link accepts node certificates, and no longer the secret', async () => {
+    const operator = await issueKeys(caDirectory(), 'anna', 'operator');
+    expect((await requestAs(operator, `port-link-${LINK_ID}`)).response).toBe('');
+    expect(await sendToLinkWithoutTls(NODE_SECRET.secret)).toBe('');
+  });
 
   it('a node cannot reach a port that no app declares as `peer_port`', async () => {
     expect((await requestAs(keys.n1, `port-${PORTS.any}`)).response).toBe('');

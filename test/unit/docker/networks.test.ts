@@ -55,6 +55,7 @@ it("skips a project's network that is in use, and removes the others", async () 
   const removed: string[] = [];
   const failing = (statusCode: number) => {
     const fake = {
+      listContainers: async () => [],
       listNetworks: async () => ['joined', 'own'].map((Id) => ({ Id, Name: Id })),
       getNetwork: (id: string) => ({
         remove: async () => {

@@ -109,6 +109,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'app addresses',
     'traffic encryption',
     'proxy labels',
+    'links',
     'watchdog',
     'replica rebuilds',
     'secrets',

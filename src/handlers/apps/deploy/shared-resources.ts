@@ -8,6 +8,7 @@ import type { Problem } from '../../../lib/problem.ts';
 import {
   companionsOf,
   joinCommand,
+  linkAdvice,
   resourceKey,
   type SharingApp,
   separatedPartnersOf,
@@ -105,7 +106,7 @@ export async function assertProvidersPresent(
     'refused',
     `${app.name} cannot run on ${app.master}: it uses the ${missing} of ${provider.name}, which is on ${provider.master}.`,
     {
-      hint: `${moveProvider}${old ? '' : `, or deploy with \`--master ${provider.master}\``}.`,
+      hint: `${moveProvider}${old ? '' : `, or deploy with \`--master ${provider.master}\``}.${linkAdvice(missing)}`,
       reason: 'provider-elsewhere',
     },
   );

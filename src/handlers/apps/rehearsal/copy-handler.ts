@@ -112,7 +112,9 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
 }
 
 /** Returns the next step for a release that cannot start in isolation. A template has no file to edit. */
-function isolationAdvice({ name: app, record: { settings } }: NamedRecord): string {
+function isolationAdvice({ name: app, record: { settings, links } }: NamedRecord): string {
+  if (links?.length)
+    return 'A rehearsal has no links to other apps. If the app needs one to start, deploy without the rehearsal.';
   const template = settings?.source?.kind === 'upload' ? settings.source.template : undefined;
   if (template === undefined)
     return 'To let it reach a host outside the cluster, list the host under `x-covey.rehearsal.allow-hosts`.';

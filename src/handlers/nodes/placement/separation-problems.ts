@@ -7,6 +7,7 @@ import {
   dependsOn,
   divergingPartnersOf,
   joinCommand,
+  linkAdvice,
   type SharingApp,
   separatedPartnersOf,
   sharingGroups,
@@ -66,7 +67,7 @@ function problemsOf(
         app: app.name,
         node: app.slave,
         message: `${app.name} shares the ${resource} with ${other.name}, but they would fail over to different nodes: ${app.slave} and ${other.slave}.`,
-        fix: `Run \`${command}\`.`,
+        fix: `Run \`${command}\`.${linkAdvice(resource)}`,
       }),
     ];
   }
@@ -83,7 +84,7 @@ function problemsOf(
       app: app.name,
       node: app.master,
       message: `${app.name} on ${app.master} and ${other.name} on ${other.master} cannot share the ${resource}, because it does not span nodes.`,
-      fix: `Run \`${command}\`. If the apps do not need each other, remove the ${resource} from a compose file.`,
+      fix: `Run \`${command}\`. If the apps do not need each other, remove the ${resource} from a compose file.${linkAdvice(resource)}`,
     }),
   ];
 }

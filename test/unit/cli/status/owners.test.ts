@@ -14,6 +14,8 @@ const app = (overrides: Partial<App>): App => ({
   deployId: 'id-1',
   deployDate: '2026-03-01T090000.000000',
   urls: [],
+  links: [],
+  linkedFrom: [],
   volumes: [],
   maintenance: false,
   generation: 7,

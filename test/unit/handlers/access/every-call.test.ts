@@ -78,7 +78,7 @@ const tenantGeneralCalls = [
 const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Stop', 'Start', 'Restart'],
-  ...['Follow', 'Push', 'Up', 'Settings', 'Rename'],
+  ...['Follow', 'Push', 'Up', 'Settings', 'Rename', 'Link'],
   ...['Traffic', 'Steps', 'Outdated', 'ScheduleUpdates', 'SiteCertificates', 'Template'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover', 'TestFailover', 'ScheduleFailoverTest'],
   ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],

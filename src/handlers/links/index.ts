@@ -1,0 +1,1 @@
+export type { LinksFeature } from './feature.ts';

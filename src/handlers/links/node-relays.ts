@@ -1,0 +1,86 @@
+import { projectOf } from '../../app/identity.ts';
+import type { AppLink } from '../../app/links.ts';
+import { appNamesByProject } from '../../cluster/app-queries.ts';
+import type { ResolvedLink } from '../../cluster/links.ts';
+import { type ClusterView, recordOf } from '../../cluster/view.ts';
+import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
+import { declaredNetworksOf } from '../../docker/compose/plain-networks.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import type { Container } from '../../docker/engine.ts';
+import { type LinkRelayDeps, linkRelayName, syncLinkRelays } from '../../docker/links/relays.ts';
+import type { NodeLinks } from '../../engine/actions/links.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
+
+/** Runs the relays of the apps on this node. */
+export interface NodeRelays extends Pick<NodeLinks, 'apply'> {
+  /**
+   * Gives a release its links before its containers are created or started. Previews and isolated copies
+   * are other projects, and so have none.
+   */
+  prepare(project: string, model: unknown, signal: AbortSignal | undefined): Promise<void>;
+}
+
+/**
+ * Returns the networks on which a relay may run. Other containers or machines can join an external or
+ * a macvlan network, and with `ipam` the relay could take the fixed address of a service.
+ */
+const relayNetworksOf = (model: unknown, project: string) =>
+  declaredNetworksOf(model, project).flatMap(({ plain, members }) => (plain ? [{ plain, members }] : []));
+
+export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | undefined }): NodeRelays {
+  const { engine, view } = deps;
+  /** The links of projects whose first record is not committed yet, as in a rename or a restore. */
+  const uncommitted = new Map<string, readonly AppLink[]>();
+  const withLock = createKeyedLock();
+
+  const recordOfProject = (project: string) =>
+    recordOf(view(), appNamesByProject(view()).get(project)?.[0] ?? '');
+
+  const sync = (project: string, model: unknown, links: readonly AppLink[], signal: AbortSignal) => {
+    const work = async () => {
+      const existing = (await engine.projectNetworks(project, { signal })).map(({ name }) => name);
+      const declared = relayNetworksOf(model, project).map(({ plain }) => plain.name);
+      const networks = declared.filter((name) => existing.includes(name));
+      await syncLinkRelays(deps, { project, links, networks }, signal);
+    };
+    return withLock(project, work, signal);
+  };
+
+  return {
+    async prepare(project, model, signal = new AbortController().signal) {
+      const record = recordOfProject(project);
+      if (record) uncommitted.delete(project);
+      const links = (record ? record.links : uncommitted.get(project)) ?? [];
+      const networks = links.length > 0 ? relayNetworksOf(model, project).map(({ plain }) => plain) : [];
+      if (networks.length === 0) return;
+      await engine.createPlainNetworks(networks, { hasFixedRange: false, isRequired: true, signal });
+      await sync(project, model, links, signal);
+    },
+
+    async apply({ dir, project }, links, signal) {
+      if (links.length > 0 && !recordOfProject(project)) uncommitted.set(project, links);
+      else uncommitted.delete(project);
+      const model = await readPinnedModel(dir);
+      await sync(project, model, links, signal);
+      const networks = relayNetworksOf(model, project);
+      const isServed = (service: string) => networks.some(({ members }) => members.has(service));
+      return {
+        hasNetwork: networks.length > 0,
+        unserved: servicesWithoutProfile(model).filter((service) => !isServed(service)),
+      };
+    },
+  };
+}
+
+/** Returns a running container of a link's client if the link has no running relay on this node. */
+export function findClientWithoutRelay<Listed extends Pick<Container, 'name' | 'project' | 'state'>>(
+  { link, client }: ResolvedLink,
+  containers: readonly Listed[],
+): Listed | undefined {
+  const project = projectOf(client.name);
+  const relay = linkRelayName(project, client.record.links ?? [], link.host);
+  const running = containers.filter(({ state }) => state === 'running' || state === 'restarting');
+  return running.some(({ name }) => name === relay)
+    ? undefined
+    : running.find((each) => each.project === project);
+}
