@@ -18,6 +18,7 @@ import { ProblemList } from '../problems/list.tsx';
 import { listProblems } from '../problems/listed.ts';
 import { LinkButton } from '../ui/button.tsx';
 import { Section, Stat } from '../ui/layout.tsx';
+import { LinksSection } from './links.tsx';
 import { ServiceTable } from './services.tsx';
 import { codeSourceOf } from './source.ts';
 import type { AppTabProps } from './tab-props.ts';
@@ -52,6 +53,7 @@ export function AppOverviewTab(props: AppTabProps) {
           <DeploymentTable app={app} deployments={deployments.slice(0, RECENT_DEPLOYMENTS)} />
         </Section>
       </div>
+      <LinksSection app={app} />
     </>
   );
 }

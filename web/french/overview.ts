@@ -1,5 +1,9 @@
 /** The texts of `web/overview`, `web/problems`, `web/search` and `web/charts`. */
 export const FRENCH_OVERVIEW: Readonly<Record<string, string>> = {
+  Links: 'Liens',
+  'Linked port': 'Port lié',
+  'Reachable from': 'Accessible depuis',
+  'Under the name': 'Sous le nom',
   Metrics: 'Métriques',
   'No requests in this period.': 'Aucune requête sur cette période.',
   'The data of some nodes is missing.': 'Les données de certains nœuds manquent.',
