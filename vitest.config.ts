@@ -78,6 +78,7 @@ const LONG = [
   'docker/service-dns',
   'engine/actions/databases',
   'engine/actions/health',
+  'engine/actions/host-access',
   'engine/actions/startup-checks',
   'engine/fixed-addresses',
   'engine/pull-policy',

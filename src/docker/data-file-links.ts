@@ -90,12 +90,17 @@ async function replaceByLink(dir: string, dataFile: DataFile): Promise<void> {
 
 /** Omits the paths through which a pinned release mounts the files in its own volumes. */
 export async function withoutDataFileMounts(dir: string, paths: Iterable<string>): Promise<string[]> {
-  const own = dataFilesOf(await readPinnedModel(dir)).flatMap(({ key, file, format, isMounted }) =>
+  const own = dataFileMountsOf(dir, await readPinnedModel(dir));
+  return [...paths].filter((path) => !own.includes(path));
+}
+
+/** Returns the paths through which the release in `dir` mounts the files in its own volumes. */
+export function dataFileMountsOf(dir: string, model: unknown): string[] {
+  return dataFilesOf(model).flatMap(({ key, file, format, isMounted }) =>
     (isMounted ? mountedSuffixesOf(format) : []).map((suffix) =>
       posix.join(dir, VOLUME_LINKS_DIRECTORY, key, posix.basename(file) + suffix),
     ),
   );
-  return [...paths].filter((path) => !own.includes(path));
 }
 
 /**

@@ -8,6 +8,7 @@ import { redactUrl } from './names.ts';
  */
 export function repositoryDeniedError(...descriptions: string[]): CoveyError {
   return new CoveyError('denied', `The app is not allowed to use ${descriptions.join(' or ')}.`, {
+    reason: 'repository-denied',
     hint: 'Commit the files to an allowed repository, or ask a cluster admin to add the URL to the allowed repositories.',
   });
 }
@@ -46,12 +47,19 @@ export async function assertLfsAllowed(
   commit: string,
   allows: (url: string) => boolean,
 ): Promise<void> {
-  const file = '.lfsconfig';
+  const urls = await lfsUrlsOf(git, commit);
+  const named: UrlReference[] = urls.map((url) => ({ url, text: url, description: 'Git LFS files from' }));
+  await assertUrlsAllowed(git, { commit, file: LFS_CONFIG_FILE, named, allows });
+}
+
+const LFS_CONFIG_FILE = '.lfsconfig';
+
+/** Returns the Git LFS servers that a commit names. */
+export async function lfsUrlsOf(git: CallGitInRepository, commit: string): Promise<string[]> {
+  const file = LFS_CONFIG_FILE;
   const lookup = await git(['cat-file', '-e', `${commit}:${file}`], { accept: [0, 1, 128] });
-  if (lookup.exitCode !== 0) return;
+  if (lookup.exitCode !== 0) return [];
   const args = ['config', '--null', `--blob=${commit}:${file}`, '--get-regexp', 'url$'];
   const { stdout } = await git(args, { accept: [0, 1] }); // Exit code 1 means no match.
-  const urls = stdout.split('\0').flatMap((entry) => entry.split(/\n(.*)/s)[1] ?? []);
-  const named: UrlReference[] = urls.map((url) => ({ url, text: url, description: 'Git LFS files from' }));
-  await assertUrlsAllowed(git, { commit, file, named, allows });
+  return stdout.split('\0').flatMap((entry) => entry.split(/\n(.*)/s)[1] ?? []);
 }

@@ -13,7 +13,7 @@ import { createReleaseDir } from '../lib/release-dirs.ts';
 import { repositoryDeniedError } from './allowed.ts';
 import { createCallGit, type GitSettings, unreadableRepositoryError } from './call.ts';
 import { assertBranch, assertCommit, assertRepo, parseDefaultBranch, redactUrl } from './names.ts';
-import { fetchTree } from './tree.ts';
+import { fetchTree, listReferencedUrls } from './tree.ts';
 
 interface GitOptions {
   signal?: AbortSignal | undefined;
@@ -61,6 +61,8 @@ export interface Git {
     dir: string,
     options?: GitOptions,
   ): Promise<void>;
+  /** Returns the URLs of the submodules and Git LFS servers in a checkout of `repo` that no app has used. */
+  referencedUrls(dir: string, repo: string, options?: GitOptions): Promise<string[]>;
   /** Returns the commit that `dir` is at. Errors: `not-found` if it is not a checkout. */
   commitOf(dir: string): Promise<string>;
 }
@@ -110,6 +112,8 @@ export function createGit(settings: GitSettings = {}): Git {
   return {
     defaultBranch,
     resolve,
+    referencedUrls: (dir, url, { signal } = {}) =>
+      listReferencedUrls(localOnlyGit, { dir, url }, { signal, timeoutMs: CHECKOUT_TIMEOUT_MS }),
     commitOf,
     async checkout(repo, branch, requested, dir, options = {}) {
       assertRepo(repo, { allowFile });

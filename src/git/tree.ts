@@ -5,7 +5,7 @@ import { isUploadCommit } from '../app/settings/upload-commit.ts';
 import type { CommandOptions } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { pathExists } from '../lib/files.ts';
-import { assertLfsAllowed, assertUrlsAllowed, type UrlReference } from './allowed.ts';
+import { assertLfsAllowed, assertUrlsAllowed, lfsUrlsOf, type UrlReference } from './allowed.ts';
 import {
   type CallGit,
   type CallGitInRepository,
@@ -175,6 +175,29 @@ export async function fetchTree(
   // Move the submodules' repositories to `.git/modules`, as git does. .dockerignore files and web
   // servers do not expect a `.git` directory in a submodule.
   if (hasSubmodules) await call(['submodule', 'absorbgitdirs'], { ...REPRODUCIBLE, cwd: dir });
+}
+
+/**
+ * Returns the URLs of the submodules and Git LFS servers of a checkout, including nested ones. It
+ * writes them to the checkout's configuration.
+ */
+export async function listReferencedUrls(
+  git: CallGit,
+  { dir, url }: { dir: string; url: string },
+  limits: Pick<CommandOptions, 'signal'> & { timeoutMs: number },
+): Promise<string[]> {
+  const call: CallGitInRepository = (args, options) =>
+    git(args, { ...options, ...limits, cwd: dir, config: { 'remote.origin.url': url } });
+  const commit = (await call(['rev-parse', 'HEAD'])).stdout.trim();
+  if (isUploadCommit((await call(['cat-file', 'commit', commit])).stdout)) return [];
+  const urls = await lfsUrlsOf(call, commit);
+  if (!(await pathExists(path.join(dir, '.gitmodules')))) return urls;
+  for (const each of await submodulesOf(call, { url, commit, name: redactUrl(url) }))
+    urls.push(
+      each.url,
+      ...(await listReferencedUrls(git, { dir: path.join(dir, each.place), url: each.url }, limits)),
+    );
+  return urls;
 }
 
 /**

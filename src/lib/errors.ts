@@ -25,6 +25,7 @@ export const ERROR_REASONS = [
   'template-ambiguous',
   'copy-incomplete',
   'rehearsal-failed',
+  'repository-denied',
   'no-response',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];

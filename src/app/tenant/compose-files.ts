@@ -34,7 +34,20 @@ const MAX_COMPOSE_FILES = 200;
 const MAX_FILE_REFERENCES = 2000;
 
 /** The scan stops after this many violations. */
-const MAX_VIOLATIONS = 100;
+export const MAX_VIOLATIONS = 100;
+
+/** The exact cause of a violation. With any other violation, the scan may have missed further ones. */
+export type ViolationCause =
+  | { kind: 'outside'; path: string }
+  | { kind: 'link'; path: string }
+  | { kind: 'variable'; name: string }
+  | { kind: 'key' };
+
+/**
+ * Fills in the variables of a path, or returns it unchanged if their values are not certain.
+ * @param isStart whether the path is in a file that compose starts with, and not in an included one
+ */
+type InterpolatePath = (path: string, isStart: boolean) => string;
 
 const ADD_FILE_HINT = 'Add the file to the repository, and use its relative path.';
 
@@ -43,6 +56,7 @@ const ADD_FILE_HINT = 'Add the file to the repository, and use its relative path
  * would expose or use anything outside the repository. Compose must not run if there are any.
  * @param starts the files that compose starts with, relative to `directory`
  * @param directory the project's directory, relative to the repository's root
+ * @param interpolate allows variables in the paths of `env_file` and `label_file`
  */
 export async function scanComposeFiles(
   checkout: CheckoutReader,
@@ -50,20 +64,35 @@ export async function scanComposeFiles(
     starts,
     directory = '.',
     known: supported,
-  }: { starts: readonly string[]; directory?: string; known: SupportedKeys },
+    interpolate,
+    onCause = () => undefined,
+  }: {
+    starts: readonly string[];
+    directory?: string;
+    known: SupportedKeys;
+    interpolate?: InterpolatePath;
+    onCause?: (violation: PolicyViolation, cause: ViolationCause) => void;
+  },
 ): Promise<{ sources: ComposeSourceFile[]; refusals: PolicyViolation[] }> {
   const sources: ComposeSourceFile[] = [];
   const refusals: PolicyViolation[] = [];
+  const refuse = (violation: PolicyViolation, cause: ViolationCause | undefined) => {
+    refusals.push(violation);
+    if (cause) onCause(violation, cause);
+  };
   const seen = new Set<string>();
   let referenceCount = 0;
   const queue: QueuedFile[] = starts.map((file) => ({ file: posix.join(directory, file), base: directory }));
   // The pinned release runs from the root, so compose also reads the `.env` there.
   for (const file of new Set(['.env', posix.join(directory, '.env')]))
-    refusals.push(...(await dotEnvViolations(checkout, file)));
+    for (const { name, ...violation } of await dotEnvViolations(checkout, file))
+      refuse(violation, name === undefined ? undefined : { kind: 'variable', name });
   for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
     const { file, base, from } = next;
-    if (seen.has(`${base}\0${file}`)) continue;
-    seen.add(`${base}\0${file}`);
+    // A file may have other variables when it is included.
+    const key = [base, file, interpolate !== undefined && from === undefined].join('\0');
+    if (seen.has(key)) continue;
+    seen.add(key);
     if (seen.size > MAX_COMPOSE_FILES) {
       const what = `the app has more than ${MAX_COMPOSE_FILES} compose files, or a file includes itself`;
       refusals.push({ file, what, instead: 'Merge the files, or remove the circular include.' });
@@ -94,7 +123,7 @@ export async function scanComposeFiles(
     if (!sources.some((source) => source.file === file)) sources.push({ file, documents });
     for (const document of documents) {
       for (const refusal of unknownKeys(file, document, supported)) {
-        refusals.push(refusal);
+        refuse(refusal, { kind: 'key' });
         if (refusals.length > MAX_VIOLATIONS) return { sources, refusals };
       }
       for (const reference of referencedFiles(document)) {
@@ -104,9 +133,17 @@ export async function scanComposeFiles(
           return { sources, refusals: [...refusals, { file, what, instead: 'Refer to fewer files.' }] };
         }
         const at = { file, line: reference.line, what: '', instead: ADD_FILE_HINT };
-        const path = posix.join(base, reference.path);
-        const what = whyOutside(reference.path, path);
-        if (what !== undefined) refusals.push({ ...at, what: `${reference.key}: ${what}` });
+        const isServiceFile = ['env_file', 'label_file'].includes(reference.key);
+        const written =
+          interpolate && isServiceFile ? interpolate(reference.path, from === undefined) : reference.path;
+        const path = posix.join(base, written);
+        const what = whyOutside(written, path);
+        const outside = posix.isAbsolute(written) || NOT_LOCAL.test(written) ? written : path;
+        if (what !== undefined)
+          refuse(
+            { ...at, what: `${reference.key}: ${what}` },
+            written.includes('$') ? undefined : { kind: 'outside', path: outside },
+          );
         else if (reference.kind === 'compose')
           queue.push({
             file: path,
@@ -114,15 +151,18 @@ export async function scanComposeFiles(
             from: at,
           });
         else if (await checkout.leaves(path))
-          refusals.push({
-            ...at,
-            what: `${reference.key}: ${reference.path} links to a path outside the repository`,
-          });
+          refuse(
+            { ...at, what: `${reference.key}: ${written} links to a path outside the repository` },
+            { kind: 'link', path },
+          );
       }
     }
   }
   return { sources, refusals };
 }
+
+/** Compose treats these as a git repository or a registry. */
+const NOT_LOCAL = /[:\\]|^~|^github\.com\//;
 
 /**
  * Returns why a path is not in the repository, or undefined if it is.
@@ -130,8 +170,7 @@ export async function scanComposeFiles(
  */
 function whyOutside(written: string, joined: string): string | undefined {
   if (written.includes('$')) return `${written} contains a variable, but the path must be literal`;
-  // Compose treats these as a git repository or a registry.
-  if (/[:\\]|^~|^github\.com\//.test(written)) return `${written} is not a local path`;
+  if (NOT_LOCAL.test(written)) return `${written} is not a local path`;
   if (posix.isAbsolute(written) || joined === '..' || joined.startsWith('../'))
     return `${written} is outside the repository`;
   return undefined;
@@ -231,7 +270,10 @@ const RESERVED_VARIABLE = new RegExp(
 /** These only select services, or set the project name, which covey overrides. */
 const HARMLESS_VARIABLES = ['COMPOSE_PROFILES', 'COMPOSE_PROJECT_NAME'];
 
-async function dotEnvViolations(checkout: CheckoutReader, file: string): Promise<PolicyViolation[]> {
+async function dotEnvViolations(
+  checkout: CheckoutReader,
+  file: string,
+): Promise<(PolicyViolation & { name?: string })[]> {
   if (await checkout.leaves(file))
     return [{ file, what: `${file} links to a path outside the repository`, instead: ADD_FILE_HINT }];
   const text = (await checkout.read(file)) ?? '';
@@ -240,6 +282,7 @@ async function dotEnvViolations(checkout: CheckoutReader, file: string): Promise
     .filter(([name]) => !HARMLESS_VARIABLES.includes(name))
     .map(({ 0: name, index }) => ({
       file,
+      name,
       line: text.slice(0, index).split('\n').length,
       what: `\`${name}\` would configure Docker Compose itself`,
       instead:

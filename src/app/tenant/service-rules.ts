@@ -312,7 +312,8 @@ export const tenantServiceRules = {
   volumes: eachItemRule(mount),
   volumes_from: eachItemRule(
     stringRule((value, { services }) =>
-      services.includes(value.split(':')[0] ?? '')
+      // Compose reads this prefix as any container of the node, even if a service has that name.
+      services.includes(value.split(':')[0] ?? '') && !value.startsWith('container:')
         ? undefined
         : { what: `${value} is not a service of this app`, instead: 'Use a service of this app.' },
     ),

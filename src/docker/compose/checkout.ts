@@ -42,13 +42,23 @@ export async function findEscapingPaths(dir: string, paths: readonly string[]): 
  * need not exist: it may exist on another node, and Docker creates missing directories.
  */
 export async function escapesDirectory(dir: string, file: string): Promise<boolean> {
+  return path.isAbsolute((await followLinks(dir, file)).target);
+}
+
+/**
+ * Returns where a path leads: relative to the directory, or absolute if it leaves it. `links` are the
+ * links that it passes inside the directory.
+ */
+export async function followLinks(dir: string, file: string): Promise<{ target: string; links: string[] }> {
   const remaining = file.split('/');
   const resolved: string[] = [];
-  let links = 0;
+  const links: string[] = [];
+  // A `..` outside the directory may follow a link, so the rest is not normalized.
+  const leave = (to: string) => ({ target: [to, ...remaining].join('/'), links });
   for (let part = remaining.shift(); part !== undefined; part = remaining.shift()) {
     if (part === '' || part === '.') continue;
     if (part === '..') {
-      if (resolved.pop() === undefined) return true;
+      if (resolved.pop() === undefined) return leave(path.dirname(path.resolve(dir)));
       continue;
     }
     const target = await readlink(path.join(dir, ...resolved, part)).catch(ignoreNonLink);
@@ -56,11 +66,12 @@ export async function escapesDirectory(dir: string, file: string): Promise<boole
       resolved.push(part);
       continue;
     }
-    links += 1;
-    if (target.startsWith('/') || links > MAX_SYMLINKS) return true;
+    links.push([...resolved, part].join('/'));
+    if (target.startsWith('/')) return leave(target);
+    if (links.length > MAX_SYMLINKS) return leave(path.resolve(dir, ...resolved, part));
     remaining.unshift(...target.split('/'));
   }
-  return false;
+  return { target: resolved.join('/'), links };
 }
 
 function ignoreNonLink(thrown: unknown): undefined {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { type CommandResult, runCommand } from '../../lib/command.ts';
+import { baseEnvironment, type CommandResult, runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { explainKilledBuild } from '../../lib/out-of-memory.ts';
@@ -165,6 +165,15 @@ export interface Compose {
         fromSource?: boolean;
       },
   ): Promise<unknown>;
+  /**
+   * Returns the variables that fill `${…}` in a release, without reading a compose file. `builtIn` has
+   * the names that compose may take from its own environment instead.
+   */
+  values(
+    dir: string,
+    project: string,
+    options?: DockerCallOptions,
+  ): Promise<{ values: ReadonlyMap<string, string>; builtIn: string[] }>;
   /** Returns the images of the services that `up` starts. */
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
   /**
@@ -345,12 +354,13 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
   ): Promise<OpenedRelease> {
     const { signal, profiles, local } = options;
     const release = local?.release ?? (await readReleaseSettings(dir));
+    const call = { env: env(), program: settings.program, signal };
     if (release === undefined) {
       const run: RunCompose = async (args, runOptions) => {
         await findComposeFile(dir);
         return compose({ dir, project, flags: [] }, args, runOptions);
       };
-      return openPlainRelease({ dir, project, run }, options);
+      return openPlainRelease({ dir, project, run, call }, options);
     }
     const { driver, variables: store, secrets } = settings;
     if (driver === undefined)
@@ -370,7 +380,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       localVariables: local?.variables,
       store,
       secretsDirectory: secrets?.directory,
-      call: { env: env(), program: settings.program, signal },
+      call,
     });
   }
 
@@ -501,6 +511,16 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       const release = await open(dir, project, options);
       return (await release.declared({ allProfiles, fromSource })).config;
     },
+
+    values: async (dir, project, options = {}) => ({
+      values: await (await open(dir, project, options)).values(),
+      builtIn: [
+        ...Object.keys({ ...baseEnvironment, ...env() }),
+        'PWD',
+        'DOCKER_CONFIG',
+        'COMPOSE_PROJECT_NAME',
+      ],
+    }),
 
     withSecrets: (dir, project, work, options) => withFiles(dir, project, () => work(), options),
 

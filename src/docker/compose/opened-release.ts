@@ -34,6 +34,8 @@ export interface OpenedRelease {
     allProfiles?: boolean;
     fromSource?: boolean;
   }): Promise<RunnableModel & { config: unknown }>;
+  /** Returns the variables that fill `${…}`, without reading a compose file. */
+  values(): Promise<ReadonlyMap<string, string>>;
   /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
   structure(): Promise<unknown>;
   /**

@@ -8,15 +8,17 @@ import { unescapeDollars } from './model.ts';
 import type { OpenedRelease, Redact, RunCompose } from './opened-release.ts';
 import { unpinModel } from './pinned.ts';
 import { readPreviewMarker, toPreviewModel } from './preview.ts';
-import { envFileStamp, isPinnedRelease, writePinnedModel } from './release-files.ts';
+import { ENV_FILE, envFileStamp, isPinnedRelease, writePinnedModel } from './release-files.ts';
 import { withoutSecretsAsFiles } from './release-secrets.ts';
+import type { DockerCall } from './settings/config-command.ts';
+import { parseEnvText, readEnvText } from './settings/parse-env.ts';
 import { loadOnce } from './source-cache.ts';
 
 const redactNothing: Redact = (text) => text;
 
 /** Opens a release without settings, whose files compose reads itself. */
 export function openPlainRelease(
-  { dir, project, run }: { dir: string; project: string; run: RunCompose },
+  { dir, project, run, call }: { dir: string; project: string; run: RunCompose; call: DockerCall },
   options: DockerCallOptions & LoadOptions,
 ): OpenedRelease {
   const source: ModelSource = {
@@ -45,6 +47,8 @@ export function openPlainRelease(
       const effective = unescapeDollars(await load());
       return { load, run, config: unpinModel(withoutPreviewNetwork(withoutSecretsAsFiles(effective))) };
     },
+    values: async () =>
+      parseEnvText({ file: ENV_FILE, text: (await readEnvText(dir, ENV_FILE)) ?? '' }, new Map(), call),
     structure: load,
     async pin(pinModel) {
       const declared = await toOwnModel(await loadAllProfiles(source));

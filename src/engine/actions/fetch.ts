@@ -1,7 +1,7 @@
 import { chmod, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { isRepositoryAllowed } from '../../access/repositories.ts';
+import { isRepositoryAllowed, withoutUrlCredentials } from '../../access/repositories.ts';
 import { namedAppSource } from '../../app/identity.ts';
 import { releaseSettingsSchema } from '../../app/settings/settings.ts';
 import { markAsPreview } from '../../docker/compose/preview.ts';
@@ -47,6 +47,8 @@ const schema = z.object({
   ran: z.object({ commit: z.string(), release: z.string(), nodes: z.array(z.string()) }).optional(),
   /** For a tenant's app: the allowed repositories, and the commits that have run and are exempt. */
   bounds: z.object({ repositories: z.array(z.string()), ran: z.array(z.string()) }).optional(),
+  /** If set, the only submodules and Git LFS servers that may be fetched, as URLs without credentials. */
+  references: z.array(z.string()).optional(),
   /** For a preview: each host of the original app -> the preview's host. */
   hosts: z.record(z.string(), z.string()).optional(),
   /** For a preview: it gets no outbound network. */
@@ -121,13 +123,15 @@ async function fetchRelease(
 ): Promise<FetchResult> {
   // The source node has already enforced `bounds`.
   if (action.from !== '') return copyFromNode(deps, action, options);
-  const { repo, branch, folder, bounds } = action;
+  const { repo, branch, folder, bounds, references } = action;
   const { signal, report } = options;
   const commit = action.commit || (await deps.git.resolve(repo, branch, { signal }));
   const copied = await copyEarlierRelease(deps, { ...action, commit }, options);
   if (copied) return copied;
   const isRestricted = bounds !== undefined && !bounds.ran.includes(commit);
-  const allows = isRestricted ? (url: string) => isRepositoryAllowed(url, bounds.repositories) : undefined;
+  const allows = isRestricted
+    ? (url: string) => isRepositoryAllowed(url, bounds.repositories)
+    : references && ((url: string) => url === repo || references.includes(withoutUrlCredentials(url)));
   const wasCheckedOut = await isCheckedOutAt(deps.git, folder, commit);
   await deps.git.checkout(repo, branch, commit, folder, {
     signal,

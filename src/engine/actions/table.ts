@@ -24,6 +24,7 @@ import { drainStep } from './drain.ts';
 import { fetchStep } from './fetch.ts';
 import { type BoundSteps, stepGroup } from './group.ts';
 import { healthStep } from './health.ts';
+import { addedAccessStep, grantedAccessStep } from './host-access.ts';
 import { imageVolumesStep } from './image-volumes.ts';
 import { buildStep, pruneStep, retainStep } from './images.ts';
 import { importStep } from './import-volumes.ts';
@@ -47,7 +48,7 @@ import { retireStep, standInStep, startFirstStep } from './start-first.ts';
 import { surveyStep } from './survey.ts';
 import { writesStep } from './writes.ts';
 
-export const checkoutSteps = stepGroup(fetchStep, inspectStep);
+export const checkoutSteps = stepGroup(fetchStep, grantedAccessStep, addedAccessStep, inspectStep);
 export const surveySteps = stepGroup(surveyStep, writesStep);
 export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep, compareStep);
 export const databaseSteps = stepGroup(databasesStep, convertStep);

@@ -1,5 +1,6 @@
 // Compares apps with the current versions of their templates.
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
+import { addedHostAccess } from '../../app/catalog/review/host-access.ts';
 import type { TemplateFile } from '../../app/catalog/template.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { ChangedTemplate } from '../../generated/covey/v1/ChangedTemplate.ts';
@@ -81,7 +82,7 @@ export async function describeTemplateChange(
         ? []
         : ['Another version of covey made the files of this app, so they may also differ in other lines.']),
     ];
-    const newHostAccess = current.hostAccess.filter((each) => !old.hostAccess.includes(each));
+    const newHostAccess = addedHostAccess(current.hostAccess, old.hostAccess);
     return { isChanged: true, patch, problem: problems.join(' '), newHostAccess };
   } catch (thrown) {
     signal.throwIfAborted();

@@ -1,4 +1,4 @@
-// What a template's project can reach on its node. Anything that covey cannot evaluate is treated as access.
+// What a project can reach on its node. Anything that covey cannot evaluate is treated as access.
 
 import { posix } from 'node:path';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
@@ -6,11 +6,12 @@ import { COMPOSE_FILES } from '../../../lib/input-rules.ts';
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
 import { isDockerSocket } from '../../definition/advice.ts';
 import { isTimeZoneFile } from '../../settings/data/classify.ts';
-import { formatSettingValue, isUnsetValue } from '../../tenant/rule.ts';
+import { isUnsetValue } from '../../tenant/rule.ts';
 import { environmentOf, isVolumeName, itemsOf, parseMount } from '../compose-document.ts';
 import { quoteTemplateText, templateError, textOfFile } from '../template.ts';
+import { fingerprintOf, formatExactValue } from './exact-value.ts';
 import { accessToOtherApps } from './other-apps.ts';
-import type { ReviewedModel } from './project-model.ts';
+import { type AccessModel, isRemoteContext, type ReviewedModel } from './project-model.ts';
 import { isKnownServiceKey, violatesTenantRule } from './tenant-rules.ts';
 
 /** The keys that weaken a container's isolation, unless a tenant could use the same value. */
@@ -31,16 +32,25 @@ const HARMLESS_BUILD_KEYS = [
   'target',
   'labels',
   'pull',
+  'no_cache',
+  'platforms',
+  'shm_size',
+  'secrets',
 ];
 const TOP_KEYS = ['version', 'name', 'services', 'volumes', 'networks', 'configs', 'secrets'];
 
 /** The files that make a node run a command or a request outside the containers. */
-const NODE_SCRIPTS = ['update.sh', 'post_migrate.sh', 'service.json'];
+export const NODE_SCRIPTS = ['update.sh', 'post_migrate.sh', 'service.json'];
 const ROUTE_VARIABLES = /CADDYFILE|HAPROXY|CONSUL_CHECK_URLS/;
 
 /** The release directory itself, and the files in it from which covey starts the app as root. */
 const CONTROL_PATH =
   /^(\.$|\.git|\.env|\.?covey|(docker-)?compose\.|update\.sh|post_migrate\.sh|service\.json)/;
+
+/** covey creates links to the app's volumes there after the review. */
+const GIT_DIRECTORY_PATH = /^\.git\//;
+
+const OWN_MOUNT_TYPES = ['bind', 'volume', 'tmpfs'];
 
 /** A path that Docker or compose opens on the node. */
 interface PathUse {
@@ -53,7 +63,20 @@ interface PathUse {
  * Returns one sentence for each way in which the project reaches beyond its containers and volumes.
  * @throws CoveyError `invalid` if a relative path leaves the project's directory
  */
-export function hostAccessOf(model: ReviewedModel): string[] {
+export const hostAccessOf = (model: ReviewedModel): string[] => [
+  ...modelAccessOf(model),
+  ...unreviewedFilesOf(model).map(unreviewedSentence),
+];
+
+/** Returns the sentences of `found` that are not among the `granted` ones of an earlier version. */
+export const addedHostAccess = (
+  found: readonly string[],
+  granted: readonly string[],
+  keyOf: (sentence: string) => string = String,
+): string[] => found.filter((sentence) => !granted.includes(keyOf(sentence)));
+
+/** Like `hostAccessOf`, for a model that includes all compose files of its project. */
+export function modelAccessOf(model: AccessModel): string[] {
   const { resolved } = model;
   const services = Object.entries(resolved.services);
   const access = [
@@ -66,7 +89,7 @@ export function hostAccessOf(model: ReviewedModel): string[] {
   return [...new Set(access)];
 }
 
-function serviceAccess(name: string, service: JsonObject, { resolved, files }: ReviewedModel): string[] {
+function serviceAccess(name: string, service: JsonObject, { resolved, files }: AccessModel): string[] {
   const settings = Object.entries({
     ...service,
     cap_add: itemsOf(service.cap_add).filter((each) => !DEFAULT_CAPABILITY.test(String(each))),
@@ -76,17 +99,27 @@ function serviceAccess(name: string, service: JsonObject, { resolved, files }: R
       ...itemsOf(Object(service.deploy).resources?.reservations?.devices),
     ],
   });
-  const risky = settings.filter(([key, value]) =>
+  // Each item of a list has its own sentence, so that removing one adds nothing.
+  const items = settings.flatMap(([key, value]): [string, unknown][] =>
+    Array.isArray(value) ? value.map((item) => [key, [item]]) : [[key, value]],
+  );
+  const risky = items.filter(([key, value]) =>
     PRIVILEGE_KEYS.includes(key) ? violatesTenantRule(key, value, name, resolved) : !isKnownServiceKey(key),
   );
-  const buildKeys = Object.keys(asObject(service.build)).filter((key) => !HARMLESS_BUILD_KEYS.includes(key));
+  const buildSettings = Object.entries(asObject(service.build)).filter(
+    ([key]) => !HARMLESS_BUILD_KEYS.includes(key),
+  );
+  const otherMounts = objectsIn(itemsOf(service.volumes)).filter(
+    ({ type = 'volume' }) => !OWN_MOUNT_TYPES.includes(String(type)),
+  );
   const envTexts = envFilesOf(service).map((path) => textOfFile(files, posix.normalize(path)) ?? '');
   const hasRoutes =
     Object.keys(environmentOf(service)).some((key) => ROUTE_VARIABLES.test(key) || key.includes('$')) ||
     envTexts.some((text) => ROUTE_VARIABLES.test(text));
   return [
     ...risky.map(([key, value]) => describeSetting(key, value)),
-    ...buildKeys.map((key) => `is built with \`${key}\``),
+    ...buildSettings.map(([key, value]) => `is built with \`${key}\` set to ${formatExactValue(value)}`),
+    ...otherMounts.map(({ type, source }) => `mounts the node's ${type} ${formatExactValue(source)}`),
     ...(asObject(service.extends).file ? ['extends another file, which covey does not review'] : []),
     ...(hasRoutes ? ["configures the nodes' proxies or health checks"] : []),
   ].map((clause) => `Service ${name} ${clause}.`);
@@ -95,7 +128,7 @@ function serviceAccess(name: string, service: JsonObject, { resolved, files }: R
 function describeSetting(key: string, value: unknown): string {
   if (key === 'privileged') return 'is privileged, which gives it full control of the node';
   if (key === 'network_mode' && value === 'host') return "uses the node's network";
-  return `sets \`${key}: ${itemsOf(value).map(formatSettingValue).join(', ')}\``;
+  return `sets \`${key}: ${itemsOf(value).map(formatExactValue).join(', ')}\``;
 }
 
 const envFilesOf = (service: JsonObject): string[] =>
@@ -109,14 +142,15 @@ function pathUsesOf({ services, configs, secrets }: ReviewedModel['resolved']): 
     const { context = '.', dockerfile = 'Dockerfile' } = isJsonObject(service.build)
       ? service.build
       : { context: service.build };
-    const isLocalBuild = service.build && !/^(https?:\/\/|git@)/.test(String(context));
+    const isLocalBuild = service.build && !isRemoteContext(context);
     const inContext = /^[/~]/.test(String(dockerfile)) ? dockerfile : `${context}/${dockerfile}`;
     const mounts = itemsOf(service.volumes).flatMap((item) => {
       const { source, isReadOnly } = parseMount(item);
       // A variable could add a source, or remove `:ro`.
       if (typeof item === 'string' && item.includes('$')) return [{ subject, path: item, isWritable: true }];
+      const isWritable = !isReadOnly || asObject(asObject(item).bind).recursive === 'writable';
       const isVolume = source === '' || (isVolumeName(source) && asObject(item).type !== 'bind');
-      return isVolume ? [] : [{ subject, path: source, isWritable: !isReadOnly }];
+      return isVolume ? [] : [{ subject, path: source, isWritable }];
     });
     const files = [...envFilesOf(service), ...itemsOf(service.label_file)];
     return [...mounts, ...read(subject, [...files, ...(isLocalBuild ? [context, inContext] : [])])];
@@ -155,7 +189,9 @@ function pathAccess(document: ReviewedModel['resolved']): string[] {
         : `${subject} can ${isWritable ? 'read and write' : 'read'} ${path} on the node.`;
     }
     if (isWritable && CONTROL_PATH.test(normal))
-      return `${subject} can change the files from which covey starts the app.`;
+      return `${subject} can change the files from which covey starts the app, through \`${path}\`.`;
+    if (GIT_DIRECTORY_PATH.test(normal))
+      return `${subject} uses ${path}, which covey may replace with a link.`;
     const outer = uses.find((other) => other.isWritable && normal.startsWith(`${other.normal}/`));
     return outer ? `${outer.subject} could replace ${path} with a link to a path on the node.` : [];
   });
@@ -168,29 +204,39 @@ function resourceAccess(document: JsonObject): string[] {
     Object.entries(asObject(document[`${kind}s`])).flatMap(([key, declared]) => {
       const { name, external, driver, driver_opts: options } = asObject(declared);
       if (kind === 'network' && external === true && (name ?? key) === CLUSTER_NETWORK) return [];
-      if (external || name) return `The app uses the node's ${kind} ${formatSettingValue(name ?? key)}.`;
       const isPlain = (driver === undefined || ownDriver.test(String(driver))) && isUnsetValue(options);
-      return isPlain
-        ? []
-        : `The ${kind} ${key} has the driver options ${formatSettingValue({ driver, ...asObject(options) })}.`;
+      return [
+        ...(external || name ? [`The app uses the node's ${kind} ${formatExactValue(name ?? key)}.`] : []),
+        ...(isPlain
+          ? []
+          : [
+              `The ${kind} ${key} has the driver options ${formatExactValue({ driver, ...asObject(options) })}.`,
+            ]),
+      ];
     }),
   );
 }
 
-function projectAccess({ resolved, files, file, dotEnv }: ReviewedModel): string[] {
-  const paths = files.map(({ path }) => path);
-  const isComposeFile = (path: string) => COMPOSE_FILES.includes(path.replace('.override.', '.'));
-  const unreviewed = [
+const unreviewedSentence = (part: string): string => `The project has ${part}, which covey does not review.`;
+
+function projectAccess({ resolved, files }: AccessModel): string[] {
+  return [
     ...Object.keys(resolved)
       .filter((key) => !TOP_KEYS.includes(key) && !key.startsWith('x-'))
-      .map((key) => `\`${key}\``),
-    ...paths.filter((path) => isComposeFile(path) && path !== file),
-    ...(dotEnv.includes('COMPOSE_FILE') ? ['COMPOSE_FILE in .env'] : []),
+      .map((key) => unreviewedSentence(`\`${key}\``)),
+    ...files
+      .filter(({ path }) => NODE_SCRIPTS.includes(path))
+      .map(
+        ({ path, content }) =>
+          `The project has ${path} (version ${fingerprintOf(content)}), which runs on the node.`,
+      ),
   ];
+}
+
+function unreviewedFilesOf({ files, file, dotEnv }: ReviewedModel): string[] {
+  const isComposeFile = (path: string) => COMPOSE_FILES.includes(path.replace('.override.', '.'));
   return [
-    ...unreviewed.map((part) => `The project has ${part}, which covey does not review.`),
-    ...paths
-      .filter((path) => NODE_SCRIPTS.includes(path))
-      .map((path) => `The project has ${path}, which runs on the node.`),
+    ...files.map(({ path }) => path).filter((path) => isComposeFile(path) && path !== file),
+    ...(dotEnv.includes('COMPOSE_FILE') ? ['COMPOSE_FILE in .env'] : []),
   ];
 }

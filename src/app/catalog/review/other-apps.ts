@@ -7,7 +7,8 @@ import { tenantHostNameFault } from '../../tenant/names.ts';
 import { environmentOf, itemsOf, labelsOf } from '../compose-document.ts';
 import { MAIN_HOST } from '../expressions.ts';
 import { textOfFile } from '../template.ts';
-import type { ReviewedModel } from './project-model.ts';
+import { formatExactValue } from './exact-value.ts';
+import { type AccessModel, isRemoteContext } from './project-model.ts';
 import { templateScopeOf, violatesTenantRule } from './tenant-rules.ts';
 
 /** The other drivers make Docker connect to an address from the node's own network. */
@@ -21,7 +22,7 @@ const IDENTITY_LABEL =
 const RETAINED_IMAGE = /covey-kept/;
 
 /** Returns one sentence for each such way. */
-export function accessToOtherApps(model: ReviewedModel): string[] {
+export function accessToOtherApps(model: AccessModel): string[] {
   const ofServices = Object.entries(model.resolved.services).flatMap(([name, service]) =>
     [
       ...imageClauses(name, service, model),
@@ -44,10 +45,10 @@ export function accessToOtherApps(model: ReviewedModel): string[] {
 const isOwnHost = (host: string): boolean =>
   host.endsWith(MAIN_HOST) && /^([\w*-]+\.)*$/.test(host.slice(0, -MAIN_HOST.length));
 
-const domainsOf = ({ resolved }: ReviewedModel): string[] =>
+const domainsOf = ({ resolved }: AccessModel): string[] =>
   itemsOf(asObject(resolved['x-covey']).domains).map(String);
 
-function imageClauses(name: string, service: JsonObject, { resolved }: ReviewedModel): string[] {
+function imageClauses(name: string, service: JsonObject, { resolved }: AccessModel): string[] {
   const { image, build, pull_policy: policy } = service;
   if (image === undefined) return [];
   if (build) return [`is built as the image ${image}, which replaces that image for all apps on the node`];
@@ -55,30 +56,31 @@ function imageClauses(name: string, service: JsonObject, { resolved }: ReviewedM
     /^[^:]*\$/.test(String(image)) ||
     violatesTenantRule('image', image, name, resolved) ||
     violatesTenantRule('pull_policy', policy, name, resolved);
-  return isLocal ? [`uses the node's image ${image}, which may be another app's`] : [];
+  // Another tag of an image in a registry on the node is no further access.
+  const repository = String(image).replace(/^([^/]*:\d+\/.*):[\w.-]+$/, '$1');
+  return isLocal ? [`uses the node's image ${repository}, which may be another app's`] : [];
 }
 
-function buildClauses({ build }: JsonObject, { files }: ReviewedModel): string[] {
+function buildClauses({ build }: JsonObject, { files }: AccessModel): string[] {
   if (!build) return [];
   const settings = isJsonObject(build) ? build : { context: build };
   const { context = '.', dockerfile = 'Dockerfile', dockerfile_inline: inline, args } = settings;
-  if (/^(https?:\/\/|git@)/.test(String(context)))
-    return [`is built from ${context}, which covey does not review`];
+  if (isRemoteContext(context)) return [`is built from ${context}, which covey does not review`];
   const text = String(inline ?? textOfFile(files, posix.join(String(context), String(dockerfile))) ?? '');
-  const reserved = Object.keys(environmentOf({ environment: args })).filter((key) =>
+  const reserved = Object.entries(environmentOf({ environment: args })).filter(([key]) =>
     /^BUILDKIT_|\$/.test(key),
   );
   // A frontend can open the build caches of all apps.
   const frontend = findCustomFrontend(text);
   return [
-    ...reserved.map((key) => `is built with the argument ${key}`),
+    ...reserved.map(([key, value]) => `is built with the argument ${key}=${formatExactValue(value)}`),
     ...(frontend ? [`is built with the frontend ${frontend.name}`] : []),
     ...(RETAINED_IMAGE.test(text + JSON.stringify(args ?? '')) ? ["is built from another app's image"] : []),
   ];
 }
 
 /** The services of all sites share a network, on which a name could get the requests for another host. */
-function hostNameClauses(name: string, service: JsonObject, model: ReviewedModel): string[] {
+function hostNameClauses(name: string, service: JsonObject, model: AccessModel): string[] {
   const upstreams = domainsOf(model).map((domain) => {
     const [, served] = /=([^:]*)/.exec(domain) ?? [];
     // A service in another one's network is reached through that one. A variable could name any service.
@@ -102,11 +104,11 @@ function hostNameClauses(name: string, service: JsonObject, model: ReviewedModel
 
 function containerClauses(service: JsonObject): string[] {
   const { driver = 'local' } = asObject(service.logging);
-  const labels = labelsOf(service).map(([label]) => label);
+  const labels = labelsOf(service).filter(([label]) => IDENTITY_LABEL.test(label));
   const isKilledLast =
     !(Number(service.oom_score_adj ?? 0) >= 0) || String(service.oom_kill_disable ?? false) !== 'false';
   return [
-    ...labels.filter((label) => IDENTITY_LABEL.test(label)).map((label) => `has the reserved label ${label}`),
+    ...labels.map(([label, value]) => `has the reserved label ${label}=${formatExactValue(value)}`),
     ...(LOCAL_LOG_DRIVERS.includes(String(driver))
       ? []
       : [`sends its log from the node with the driver ${driver}`]),

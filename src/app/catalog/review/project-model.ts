@@ -16,6 +16,13 @@ export interface ReviewedModel extends TemplateProject {
   required: RequiredVariable[];
 }
 
+/** The parts of a project that decide its access to the node. */
+export type AccessModel = Pick<ReviewedModel, 'resolved' | 'files'>;
+
+/** Whether a build context is fetched from a server. */
+export const isRemoteContext = (context: unknown): boolean =>
+  /^([\w+]+:\/\/|git@|github\.com\/)/.test(String(context));
+
 /** Errors: `invalid`. */
 export function openProjectModel(project: TemplateProject): ReviewedModel {
   const { files, generated } = project;

@@ -66,10 +66,7 @@ export interface OpenedProject {
   load(otherProfiles?: readonly string[]): Promise<ProjectModel>;
 }
 
-/** Reads a source with settings, without writing to it. Errors: as `scanProject`. */
-export async function openProject(source: SettingsSource): Promise<OpenedProject> {
-  const { root, release, variables, isLocal, call } = source;
-  const { settings } = release;
+function openEnvFiles({ root, release: { settings }, variables, isLocal, call }: SettingsSource) {
   const overrides = new Map([...domainVariableOf(settings.domains), ...variablesOfFile(variables, '')]);
   const storedFiles = [...new Set(variables.flatMap(({ file }) => file || []))];
   const committedText = async (file: string) =>
@@ -81,6 +78,20 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
     const parse = () => parseEnvText({ file, text }, new Map(known), call);
     return new Map([...(await loadOnce(['env', text, known], parse)), ...stored]);
   };
+  return { overrides, storedFiles, committedText, valuesOf };
+}
+
+/** Returns the variables that fill `${…}`, without reading a compose file. Errors: as `readEnvText`. */
+export async function readProjectValues(source: SettingsSource): Promise<Map<string, string>> {
+  const { overrides, valuesOf } = openEnvFiles(source);
+  return new Map([...(await valuesOf(posix.join(source.release.settings.path, ENV_FILE))), ...overrides]);
+}
+
+/** Reads a source with settings, without writing to it. Errors: as `scanProject`. */
+export async function openProject(source: SettingsSource): Promise<OpenedProject> {
+  const { root, release, variables, call } = source;
+  const { settings } = release;
+  const { overrides, storedFiles, committedText, valuesOf } = openEnvFiles(source);
   const isTenant = release.owner !== undefined;
   const scan = await scanProject({ root, settings, isTenant, overrides, valuesOf, call });
   const exampleFile = await findExampleEnvFile(root, settings.path);

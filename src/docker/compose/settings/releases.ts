@@ -30,7 +30,7 @@ import { concealValues, keyOfVariables, type RevealedRelease, revealValues } fro
 import type { DockerCall } from './config-command.ts';
 import { withGitDirectoryCovered, withSourceOnlyContexts } from './covey-files.ts';
 import { appearsInDirectory, formatEnvFile } from './env-texts.ts';
-import { type OpenedProject, openProject } from './load.ts';
+import { type OpenedProject, openProject, readProjectValues } from './load.ts';
 import { createValueRedactor } from './redact.ts';
 import { withScratchDirectory } from './scratch.ts';
 import {
@@ -153,6 +153,11 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
     async declared(options) {
       const { model, set } = await loadDeclared({ allProfiles: needsAllProfiles, ...options });
       return { ...runnable(model, set), config: unescapeDollars(model) };
+    },
+
+    async values() {
+      const variables = (await readVariables())?.variables ?? [];
+      return readProjectValues({ root: dir, project, driver, release, variables, isLocal, call });
     },
 
     async structure() {

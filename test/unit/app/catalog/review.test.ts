@@ -45,6 +45,10 @@ describe('access to the node', () => {
     ['devices: [/dev/sda]', /\/dev\/sda/],
     ['security_opt: ["seccomp:unconfined"]', /seccomp/],
     ['volumes_from: ["container:covey-peer"]', /volumes_from/],
+    ['volumes_from: ["container:covey-peer"]', /volumes_from/, '  container: { image: web }'],
+    ['volumes: [{ type: image, source: blog-web, target: /b }]', /node's image blog-web/],
+    ['volumes: ["./.git/covey-volumes/a/b:/b:ro"]', /covey may replace/],
+    ['build: "ssh://git.lab/app.git"', /does not review/],
     ['use_api_socket: true', /use_api_socket/],
     ['key_of_a_later_compose: true', /key_of_a_later_compose/],
     ['environment: { CADDYFILE: "a.lab { reverse_proxy consul:8500 }" }', /proxies/],
@@ -100,6 +104,11 @@ describe('access to the node', () => {
   ])('cannot be hidden in project %#', (service, top, error) => {
     expect(() => review(service, top)).toThrow(error);
   });
+});
+
+it('describes two long values differently, so that a comparison finds the change', () => {
+  const [one, other] = ['a', 'b'].map((end) => review(`cgroup_parent: ${'x'.repeat(200)}${end}`).hostAccess);
+  expect(one).not.toEqual(other);
 });
 
 it('does not report the host name of a service that no site leads to', () => {
