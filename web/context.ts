@@ -26,7 +26,7 @@ export interface UiContext extends Permissions {
  * has every caller of a peer that is too old to report a role.
  */
 export const permissionsOf = (role: string | undefined): Permissions => ({
-  canAct: role !== 'viewer' && role !== 'monitor',
+  canAct: role !== 'viewer' && role !== 'monitor' && role !== 'site-user',
   isAdmin: role === 'admin' || role === 'peer',
   isTenant: role === 'tenant',
 });

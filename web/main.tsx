@@ -5,7 +5,6 @@ import { OpenSite } from './shell/open-site.tsx';
 import { applyTheme } from './shell/preferences.tsx';
 import { Shell } from './shell/shell.tsx';
 import { SignIn, SignInCallback } from './shell/sign-in.tsx';
-import { followLive } from './state.ts';
 
 storeKeyFromUrl();
 applyTheme();
@@ -13,7 +12,4 @@ document.documentElement.lang = language;
 if (isServedByNode && location.pathname === '/signed-in') render(<SignInCallback />, document.body);
 else if (!isSignedIn()) render(<SignIn />, document.body);
 else if (location.hash.startsWith('#/site/')) render(<OpenSite />, document.body);
-else {
-  void followLive();
-  render(<Shell />, document.body);
-}
+else render(<Shell />, document.body);

@@ -125,10 +125,10 @@ export function refreshAll(): void {
 }
 
 /** Subscribes to live updates. All components of the page share this one connection. */
-export function followLive(): Promise<void> {
+export function followLive(signal: AbortSignal): Promise<void> {
   let previous = '';
   return followStream<LiveUpdate>(
-    { path: 'live', request: {}, signal: new AbortController().signal },
+    { path: 'live', request: {}, signal },
     {
       start: () => {
         previous = '';

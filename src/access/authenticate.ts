@@ -1,12 +1,12 @@
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { matchUserName } from './binding.ts';
-import { DEPLOY_HASH_PREFIX, type DeployScope, deployScopeOf } from './deploy-token.ts';
+import { type DeployScope, deployScopeOf, hashPrefixOf } from './deploy-token.ts';
 import {
   foldCase,
   NO_LIMITS,
   parseToken,
   parseUser,
-  type StaffRole,
+  type SessionClaims,
   type Tenant,
   type TokenRecord,
   type User,
@@ -57,6 +57,11 @@ export interface AuthenticatedCaller {
   deployScope?: DeployScope;
   /** Set if the person has no user, and the role comes from their groups at the provider. */
   fromGroups?: true;
+  /** The protected sites that the caller may open in addition to those of their role. */
+  sites?: readonly string[];
+  /** The address and the name that protected sites receive. */
+  email?: string;
+  fullName?: string;
 }
 
 export type CallerCredentials = { certificate: { name: string; role: string } } | { token: string };
@@ -127,10 +132,13 @@ function holderOfToken(
     });
   }
   const person = token.session
-    ? signedInAs(users, token.user, token.session.role)
+    ? signedInAs(users, token.user, token.session)
     : callerOf(token.user, users.get(token.user));
   const deployScope = deployScopeOf(token);
+  const { email, full_name: fullName } = token.session ?? {};
   return {
+    ...(email && { email }),
+    ...(fullName && { fullName }),
     ...person,
     name: `${person.user} (token ${id})`,
     tokenId: id,
@@ -138,24 +146,31 @@ function holderOfToken(
   };
 }
 
-const secretHashOf = ({ hash, deploy }: TokenRecord): string =>
-  deploy ? hash.slice(DEPLOY_HASH_PREFIX.length) : hash;
+const secretHashOf = ({ hash, deploy }: TokenRecord): string => hash.slice(hashPrefixOf(deploy).length);
 
 /**
  * Identifies a person who has signed in through the single sign-on provider.
- * @param role the role of their groups, which applies if no user has their name
+ * @param groups the role and the sites of their groups, which apply if no user has their name
  * @throws CoveyError `denied` if they are blocked, removed or have no access, or `unavailable` if
  * the users have not been read
  */
 export function authenticateSignedIn(
   people: AccessData | undefined,
-  { name, role }: { name: string; role?: StaffRole | undefined },
+  { name, ...groups }: { name: string } & GroupAccess,
 ): AuthenticatedCaller {
   if (people === undefined) throw usersNotLoadedError();
   const { users } = people;
-  if (role !== undefined || spellingsOf(users, name).length > 0) return signedInAs(users, name, role);
+  if (roleOfGroupAccess(groups) !== undefined || spellingsOf(users, name).length > 0)
+    return signedInAs(users, name, groups);
   throw notAUserError(name);
 }
+
+/** The permissions that a person's groups at the provider grant. */
+export type GroupAccess = Pick<SessionClaims, 'role' | 'sites'>;
+
+/** Returns undefined if the groups grant nothing. */
+export const roleOfGroupAccess = ({ role, sites }: GroupAccess): UserRole | undefined =>
+  role ?? (sites?.length ? 'site-user' : undefined);
 
 /** The error for a person who has signed in at the provider and has neither a user nor a role. */
 export const notAUserError = (name: string): CoveyError =>
@@ -175,14 +190,11 @@ function spellingsOf(users: AccessData['users'], name: string): [string, User | 
 }
 
 /** Providers do not agree on the case of a name, so a block applies to all of its spellings. */
-function signedInAs(
-  users: AccessData['users'],
-  name: string,
-  groupRole: StaffRole | undefined,
-): AuthenticatedCaller {
+function signedInAs(users: AccessData['users'], name: string, groups: GroupAccess): AuthenticatedCaller {
   const spellings = spellingsOf(users, name);
-  if (spellings.length === 0 && groupRole !== undefined)
-    return { name, role: groupRole, user: name, fromGroups: true };
+  const role = roleOfGroupAccess(groups);
+  if (spellings.length === 0 && role !== undefined)
+    return { name, role, user: name, fromGroups: true, ...(groups.sites && { sites: groups.sites }) };
   for (const [other, record] of spellings)
     if ('error' in record || !record.removed) assertActive(other, record);
   const names = spellings.map(([other]) => other);
@@ -216,9 +228,16 @@ function assertActive(name: string, user: User | Unreadable | undefined): assert
 
 function callerOf(name: string, user: User | Unreadable | undefined): AuthenticatedCaller {
   assertActive(name, user);
-  const { role, limits } = user;
+  const { role, limits, sites = [], email } = user;
   const tenant = role === 'tenant' && { tenant: { name, limits: limits ?? NO_LIMITS } };
-  return { name, role, user: name, ...tenant };
+  return {
+    name,
+    role,
+    user: name,
+    ...tenant,
+    ...(role === 'site-user' && { sites }),
+    ...(email && { email }),
+  };
 }
 
 /** Returns when the next token expires, in unix milliseconds, or undefined if none will. */

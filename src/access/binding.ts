@@ -17,6 +17,8 @@ const bindingSchema = z.looseObject({
   subject: z.string().optional(),
   /** The role that the account's groups had at its last sign-in. */
   groupRole: z.enum(STAFF_ROLES).optional(),
+  /** The sites that its groups had then. */
+  groupSites: z.array(z.string()).optional(),
   /** The account's groups at its last sign-in, and the date of that sign-in (UTC). */
   groups: z.array(z.string()).optional(),
   signedInOn: z.iso.date().optional(),

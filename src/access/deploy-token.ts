@@ -9,17 +9,25 @@ export interface DeployScope {
   readonly appCreatedAt: number;
   /** When the token was created, in Unix milliseconds. */
   readonly since: number;
+  /** Set if a deploy may not add access to the node that the running release lacks. */
+  readonly isRestricted?: true;
 }
 
 /**
- * Precedes the stored hash of a deploy token. A peer of 0.3.0 ignores the field `deploy`, and would
- * grant all of the user's permissions. With this prefix, no secret matches the hash there.
+ * Returns the text that precedes a token's stored hash. A peer of 0.3.0 ignores the field `deploy`, and
+ * one of 0.4.0 ignores `restricted`. With the prefix, no secret matches the hash on such a peer.
  */
-export const DEPLOY_HASH_PREFIX = 'deploy:';
+export const hashPrefixOf = (deploy: TokenRecord['deploy']): string =>
+  deploy ? `deploy:${deploy.restricted ? 'restricted:' : ''}` : '';
 
 /** Returns the scope of a deploy token, or undefined for a token with all of its user's permissions. */
 export const deployScopeOf = ({ deploy, since }: TokenRecord): DeployScope | undefined =>
-  deploy && { app: deploy.app, appCreatedAt: deploy.app_created_at, since: Date.parse(since) };
+  deploy && {
+    app: deploy.app,
+    appCreatedAt: deploy.app_created_at,
+    since: Date.parse(since),
+    ...(deploy.restricted && { isRestricted: true }),
+  };
 
 interface ScopedApp {
   name: string;

@@ -1,6 +1,7 @@
 import { CoveyError } from '../lib/errors.ts';
+import { isEmailAddress } from '../lib/input-rules.ts';
 import type { Account } from './binding.ts';
-import { foldCase, isUserName, STAFF_ROLES, type StaffRole } from './people.ts';
+import { foldCase, isUserName, type SessionClaims, STAFF_ROLES, type StaffRole } from './people.ts';
 
 /** The claims that an OpenID Connect provider sends about a signed-in person. */
 export type OidcClaims = Readonly<Record<string, unknown>>;
@@ -15,7 +16,8 @@ export interface ClaimMapping {
   readonly allowUnverifiedEmail?: boolean | undefined;
   /** The claim that contains the groups. */
   readonly groups: string;
-  readonly roles: Readonly<Record<string, StaffRole>>;
+  /** Maps a group to a role, or to the sites that its members may open. */
+  readonly roles: Readonly<Record<string, StaffRole | readonly string[]>>;
 }
 
 /** The key in `roles` that matches everyone who signs in. */
@@ -68,6 +70,33 @@ export const groupsFromClaims = (claims: OidcClaims, { groups }: Pick<ClaimMappi
 export function roleOfGroups(groups: readonly string[], roles: ClaimMapping['roles']): StaffRole | undefined {
   const granted = [ANY_GROUP, ...groups].map((group) => Object.hasOwn(roles, group) && roles[group]);
   return STAFF_ROLES.find((role) => granted.includes(role));
+}
+
+/** Returns the sites of all of these groups. */
+function sitesOfGroups(groups: readonly string[], roles: ClaimMapping['roles']): string[] {
+  const granted = [ANY_GROUP, ...groups].map((group) => (Object.hasOwn(roles, group) ? roles[group] : []));
+  return [...new Set(granted.flatMap((each) => (typeof each === 'object' ? each : [])))];
+}
+
+const MAX_FULL_NAME_CHARS = 200;
+
+/**
+ * Returns the sites of the person's groups, and the profile that those sites receive. Apps match
+ * accounts by the address, so an unverified one is omitted.
+ */
+export function siteAccessFromClaims(
+  claims: OidcClaims,
+  mapping: ClaimMapping,
+): Pick<SessionClaims, 'sites' | 'email' | 'full_name'> {
+  const { email, name } = claims;
+  const sites = sitesOfGroups(groupsFromClaims(claims, mapping), mapping.roles);
+  const isTrusted = mapping.allowUnverifiedEmail || isEmailVerified(claims);
+  const fullName = typeof name === 'string' ? name.replace(/[\p{Cc}\s]+/gu, ' ').trim() : '';
+  return {
+    ...(sites.length > 0 && { sites }),
+    ...(isTrusted && typeof email === 'string' && isEmailAddress(email) && { email }),
+    ...(fullName && { full_name: [...fullName].slice(0, MAX_FULL_NAME_CHARS).join('') }),
+  };
 }
 
 /** Amazon Cognito sends the flag as a string. Entra has no such claim, but offers `xms_edov`. */

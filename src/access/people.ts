@@ -10,12 +10,13 @@ import { joinSentences } from '../lib/output-block.ts';
  * - `viewer` has read-only access.
  * - `monitor` may read only metrics and health.
  * - `tenant` may manage their own apps, within limits.
+ * - `site-user` may only open some protected sites.
  */
-export const ROLES = ['admin', 'operator', 'viewer', 'monitor', 'tenant'] as const;
+export const ROLES = ['admin', 'operator', 'viewer', 'monitor', 'tenant', 'site-user'] as const;
 
 export type UserRole = (typeof ROLES)[number];
 
-/** The roles that single sign-on can grant. `tenant` is excluded, because a tenant needs limits. */
+/** The roles that `login.roles` can name. A tenant needs limits, and a site user is a list of sites. */
 export const STAFF_ROLES = ['admin', 'operator', 'viewer', 'monitor'] as const;
 
 export type StaffRole = (typeof STAFF_ROLES)[number];
@@ -59,6 +60,10 @@ const userSchema = z.looseObject({
   role: z.enum(ROLES),
   /** Set only for a tenant. */
   limits: limitsSchema.optional(),
+  /** Set only for a site user. See `isGrantedSite`. */
+  sites: z.array(z.string()).optional(),
+  /** The address that protected sites receive. It takes precedence over the provider's. */
+  email: z.string().optional(),
   /** True if all of the user's access is denied, including by certificate or token. */
   blocked: z.boolean().default(false),
   /**
@@ -83,7 +88,7 @@ export interface Tenant {
 const tokenSchema = z.looseObject({
   /** The user that the token authenticates. */
   user: z.string().min(1),
-  /** The hash of the token's secret. See `hashTokenSecret` and `DEPLOY_HASH_PREFIX`. */
+  /** The hash of the token's secret. See `hashTokenSecret` and `hashPrefixOf`. */
   hash: z.string().min(1),
   note: z.string().default(''),
   /** The creator of the token, and the creation time (UTC). */
@@ -92,17 +97,27 @@ const tokenSchema = z.looseObject({
   /** The expiry time (UTC). If absent, the token never expires. */
   until: z.iso.datetime().optional(),
   /** Set if the token can only deploy one app. See `DeployScope`. */
-  deploy: z.looseObject({ app: z.string().min(1), app_created_at: z.number() }).optional(),
+  deploy: z
+    .looseObject({ app: z.string().min(1), app_created_at: z.number(), restricted: z.boolean().optional() })
+    .optional(),
   /** Set if the token is a single sign-on session. It is deleted when the user signs out. */
   session: z
     .looseObject({
       /** The role of the user's groups. It applies if no user record has that name. */
       role: z.enum(STAFF_ROLES).optional(),
+      /** The sites of the user's groups, which apply in the same case. */
+      sites: z.array(z.string()).optional(),
+      /** The address and the full name that the provider has sent. */
+      email: z.string().optional(),
+      full_name: z.string().optional(),
     })
     .optional(),
 });
 
 export type TokenRecord = z.output<typeof tokenSchema>;
+
+/** The permissions and the profile that the provider has reported at a sign-in. */
+export type SessionClaims = NonNullable<TokenRecord['session']>;
 
 export const isUserName = (name: string): boolean => USER_NAME.test(name);
 

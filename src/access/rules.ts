@@ -3,7 +3,7 @@ import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { type DeployScope, deployTokenError } from './deploy-token.ts';
-import type { Tenant, UserRole } from './people.ts';
+import type { StaffRole, Tenant } from './people.ts';
 import { asPushedAddress, isRepositoryAllowed } from './repositories.ts';
 import { MAX_LIST_LIMIT } from './response-filters.ts';
 import type { TenantView, TenantViewApp } from './tenant-view.ts';
@@ -20,7 +20,7 @@ type Calls = {
 
 export type ClusterCallName = keyof Calls;
 
-type Staff = Exclude<UserRole, 'admin' | 'tenant'>;
+type Staff = Exclude<StaffRole, 'admin'>;
 
 /** Specifies who may make a call. Admins and nodes may make every call. */
 export interface AccessRule<Request, Answer> {
@@ -29,6 +29,8 @@ export interface AccessRule<Request, Answer> {
   readonly staff: readonly Staff[];
   /** If absent, tenants may not make the call. */
   readonly tenant?: TenantAccessRule<Request, Answer>;
+  /** Set if anyone with sites may make the call. Its handler must then limit them to those. */
+  readonly siteUser?: true;
   /** If absent, a deploy token may not make the call. It applies in addition to the user's role. */
   readonly deployToken?: DeployTokenRule<Request, Answer>;
 }
@@ -173,13 +175,20 @@ export function assertRole(
     does,
     staff,
     tenant,
+    siteUser,
     deployToken,
-  }: { does: string; staff: readonly Staff[]; tenant?: object; deployToken?: object },
-  caller: { name: string; user?: string | undefined; role: string; deployScope?: DeployScope | undefined },
+  }: { does: string; staff: readonly Staff[]; tenant?: object; siteUser?: true; deployToken?: object },
+  caller: {
+    name: string;
+    user?: string | undefined;
+    role: string;
+    sites?: readonly string[] | undefined;
+    deployScope?: DeployScope | undefined;
+  },
 ): void {
   const { role, deployScope } = caller;
   if (deployScope && !deployToken) throw deployTokenError(deployScope.app, does);
-  if (role === 'peer' || role === 'admin') return;
+  if (role === 'peer' || role === 'admin' || (siteUser && caller.sites)) return;
   if (role === 'tenant' ? tenant !== undefined : staff.some((each) => each === role)) return;
   const name = caller.user ?? caller.name;
   const required = staff.length === 0 ? 'admin' : `${staff.join(', ')} or admin`;

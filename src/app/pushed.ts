@@ -59,6 +59,8 @@ const schema = z.object({
   /** The time of the last push, in unix milliseconds, and the user who pushed. */
   at: z.number(),
   by: z.string(),
+  /** Set if a restricted deploy token has pushed. Any deploy of the commit is then restricted too. */
+  restricted: z.boolean().optional(),
   /** The nodes that have the commit and all of its ancestors. */
   nodes: z.array(z.string()),
   /** The nodes that should have the commit until the app exists. */

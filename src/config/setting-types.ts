@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { parseInterval } from '../lib/durations.ts';
+import { isGrantedSite } from '../lib/input-rules.ts';
 
 // Every setting type also accepts a string, because values can come from the environment.
 // `expected` completes the error message "expected …".
@@ -142,15 +143,21 @@ export const sitesSetting = () =>
   );
 
 const EXPECTED_ROLES =
-  'a mapping of groups to the roles admin, operator, viewer or monitor (as JSON in an environment variable)';
+  'a mapping of groups to the roles admin, operator, viewer or monitor, or to lists of sites such as [wiki.example.com] in lower case (as JSON in an environment variable)';
 
-/** A mapping of groups to roles, written as JSON in an environment variable. */
+const groupRole = z.union(
+  [
+    z.enum(['admin', 'operator', 'viewer', 'monitor']),
+    z.array(z.string().refine(isGrantedSite, { error: EXPECTED_ROLES })).min(1, EXPECTED_ROLES),
+  ],
+  { error: EXPECTED_ROLES },
+);
+
+/** A mapping of groups to roles or to the sites of a site user, written as JSON in an environment variable. */
 export const groupRolesSetting = () =>
   z.preprocess(
     (value) => (typeof value === 'string' ? parseJsonOrKeep(value) : value),
-    z.record(z.string(), z.enum(['admin', 'operator', 'viewer', 'monitor'], { error: EXPECTED_ROLES }), {
-      error: EXPECTED_ROLES,
-    }),
+    z.record(z.string(), groupRole, { error: EXPECTED_ROLES }),
   );
 
 const EXPECTED_WEBHOOKS =

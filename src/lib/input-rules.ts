@@ -46,3 +46,11 @@ export const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
 /** The name of a template in its catalog. */
 export const TEMPLATE_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/;
+
+/** A site that a site user may open: `HOST` or `HOST/PATH` in lower case. The host may be a wildcard. */
+export const isGrantedSite = (site: string): boolean =>
+  site.length <= 500 && /^(\*\.)?[a-z\d_-]+(\.[a-z\d_-]+)*(\/[a-z\d_~-][a-z\d_.~-]*)*$/.test(site);
+
+/** An address that is safe in an HTTP header, and that no app could read as a list of addresses. */
+export const isEmailAddress = (text: string): boolean =>
+  text.length <= 254 && /^[\w.!#$%&'*+/=?^`{|}~-]+@[A-Za-z\d.-]+$/.test(text);

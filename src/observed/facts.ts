@@ -52,6 +52,12 @@ export const STORED_CONFIGS_CAPABILITY = 'stored-configs';
 /** The peer holds the responses of an app with durable writes, and respects its promise in a failover. */
 export const DURABLE_WRITES_CAPABILITY = 'durable-writes';
 
+/** The peer admits site users, and clients cannot send a user's name to its protected sites. */
+export const SITE_USERS_CAPABILITY = 'site-users';
+
+/** The peer refuses added access to the node for a restricted deploy token and for its pushed commits. */
+export const RESTRICTED_TOKENS_CAPABILITY = 'restricted-tokens';
+
 /** The peer stages and runs rehearsals. */
 export const REHEARSAL_CAPABILITY = 'rehearsal';
 

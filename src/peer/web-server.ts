@@ -25,6 +25,9 @@ const SESSION_IDLE_TIMEOUT_MS = 60 * 60_000;
 /** How long `close` waits for responses in progress. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
+/** The only API paths of a site user. Some others do their work without a call that the guard checks. */
+const SITE_USER_PATHS = ['WhoAmI', 'OpenSite', 'sign-out'];
+
 /** Serves the web UI to browsers on the peer's gRPC port. */
 export interface WebUiServer {
   /** Takes ownership of a browser's connection. */
@@ -125,10 +128,12 @@ export function createWebUiServer(deps: {
     authenticate: (token, request) => {
       const { socket } = request;
       const clientAddress = clientAddressOf(request, isNodeAddress);
+      let isSiteUser: boolean;
       try {
         // An existing session is not locked out by failed attempts from the same address.
         if (!sessions.has(token)) attempts.assertAllowed(clientAddress);
-        const { deployScope } = access.recognise({ token });
+        const { deployScope, role } = access.recognise({ token });
+        isSiteUser = role === 'site-user';
         if (deployScope)
           throw deployTokenError(deployScope.app, 'use the web UI', 'Sign in with your own token.');
       } catch (thrown) {
@@ -144,6 +149,7 @@ export function createWebUiServer(deps: {
       clearTimeout(session.leaving);
       return {
         ...session.uiSession,
+        ...(isSiteUser && { allowedPaths: SITE_USER_PATHS }),
         signal: AbortSignal.any([closing.signal, session.revoked.signal]),
         signOut: (signal) => signOut(readToken(token).id, signal),
         [Symbol.dispose]: () => {

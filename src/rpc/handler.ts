@@ -22,6 +22,9 @@ export interface Caller {
   deployScope?: DeployScope | undefined;
   /** Set if the role comes from the person's groups at the identity provider. */
   fromGroups?: boolean | undefined;
+  /** See `AuthenticatedCaller`. */
+  sites?: readonly string[] | undefined;
+  email?: string | undefined;
   /** Set for a tenant, who can see and change only their own apps. */
   tenant?: Tenant | undefined;
 }

@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
+import { CoveyError } from '../lib/errors.ts';
 import type { WebAssets } from './assets.ts';
 import { readJsonBody } from './http.ts';
 import { followUiOperation, streamLiveUpdates } from './live.ts';
@@ -14,6 +15,8 @@ const followSchema = z.object({ app: z.string(), id: z.string() });
 export interface OpenUiSession extends UiSession, Disposable {
   /** Aborts the streams of this session. */
   signal: AbortSignal;
+  /** The only API paths that the user may request. If absent, the peer's access rules alone apply. */
+  allowedPaths?: readonly string[];
   /** Signs the user out. */
   signOut?(signal: AbortSignal): Promise<void>;
 }
@@ -34,6 +37,10 @@ export async function* routeUiApiCall(
   { assets, uploads }: { assets: () => Promise<WebAssets>; uploads: UiUploads },
   { session, key, path, query, body, signal }: UiApiCall,
 ): AsyncGenerator<object, void, undefined> {
+  if (session.allowedPaths?.includes(path) === false)
+    throw new CoveyError('denied', 'Your role can only open protected sites.', {
+      hint: 'Ask an admin for another role, or sign in as another user.',
+    });
   if (path === 'upload-chunk') {
     await uploads.write(key, Object.fromEntries(query), body);
     return yield {};

@@ -9,7 +9,7 @@ import { Meter } from '../ui/meter.tsx';
 import { limitFormOf } from './limit-form.ts';
 import { roleTitleOf } from './roles.ts';
 
-type Account = Pick<User, 'name' | 'role' | 'limits' | 'apps' | 'use'>;
+type Account = Pick<User, 'name' | 'role' | 'limits' | 'apps' | 'use' | 'sites' | 'email'>;
 
 /** Shows an account with additional `facts`, and for a tenant also their limits and usage. */
 export function AccountDetails({
@@ -19,7 +19,7 @@ export function AccountDetails({
   account: Account;
   facts: Parameters<typeof Facts>[0]['facts'];
 }) {
-  const { name, role, limits, apps, use } = account;
+  const { name, role, limits, apps, use, sites, email } = account;
   const links = apps?.length > 0 && (
     <span class="row">
       {apps.map((app) => (
@@ -34,7 +34,16 @@ export function AccountDetails({
       {limits && <Usage limits={limits} use={use} appCount={apps.length} />}
       <div class="grid">
         <Card title={t('Account')}>
-          <Facts facts={[[t('Name'), name], [t('Role'), roleTitleOf(role)], ...facts, [t('Apps'), links]]} />
+          <Facts
+            facts={[
+              [t('Name'), name],
+              [t('Role'), roleTitleOf(role)],
+              [t('Email address'), email],
+              [t('Allowed sites'), sites?.join(', ')],
+              ...facts,
+              [t('Apps'), links],
+            ]}
+          />
         </Card>
         {limits && <Restrictions limits={limits} use={use} />}
       </div>

@@ -8,6 +8,8 @@ export const ROLE_DESCRIPTIONS: Readonly<Record<string, string>> = {
   admin: t('Can do everything, including managing users and cluster settings.'),
   tenant: t('Can see and manage only their own apps, within limits.'),
   monitor: t('Can read only the status and metrics, for monitoring tools.'),
+  'site-user': t('Can only open the protected sites that you choose.'),
 };
 
-export const roleTitleOf = (role: string): string => capitalize(translateTerm(role));
+export const roleTitleOf = (role: string): string =>
+  role === 'site-user' ? t('Site user') : capitalize(translateTerm(role));

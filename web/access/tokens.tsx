@@ -40,9 +40,15 @@ const COLUMNS: readonly Column<Token>[] = [
   {
     title: t('User'),
     sortBy: ({ user }) => user,
-    cell: ({ user, deployApp }) => (
+    cell: ({ user, deployApp, restricted }) => (
       <>
         {user}
+        {deployApp && !restricted && (
+          <>
+            {' '}
+            <Badge tone="warn">{t('May add host access')}</Badge>
+          </>
+        )}
         {deployApp && <small>{t('Can only deploy {}', deployApp)}</small>}
       </>
     ),

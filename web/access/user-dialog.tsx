@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { User__Output as User } from '../../src/generated/covey/v1/User.ts';
-import { USER_NAME } from '../../src/lib/input-rules.ts';
+import { isEmailAddress, isGrantedSite, USER_NAME } from '../../src/lib/input-rules.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { linkTo } from '../format.ts';
@@ -35,12 +35,35 @@ export function UserDialog({ user, onClose }: { user?: User; onClose: () => void
   const [role, setRole] = useState(user?.role || 'viewer');
   const [form, setForm] = useState(() => limitFormOf(user?.limits));
   const isTenant = role === 'tenant';
-  const isValid = USER_NAME.test(name) && !(isTenant && Object.keys(findLimitErrors(form)).length > 0);
-  const options = isTenant ? limitOptionsOf(form, limitFormOf(user?.limits)) : [];
+  const [siteText, setSiteText] = useState(user?.sites?.join(' ') ?? '');
+  const [email, setEmail] = useState(user?.email ?? '');
+  const isSiteUser = role === 'site-user';
+  const sites = isSiteUser ? (siteText.toLowerCase().match(/[^\s,]+/g) ?? []) : [];
+  const invalidSite = sites.find((site) => !isGrantedSite(site));
+  const isEmailValid = email === '' || isEmailAddress(email);
+  const isValid =
+    USER_NAME.test(name) &&
+    isEmailValid &&
+    !(isSiteUser && (sites.length === 0 || invalidSite)) &&
+    !(isTenant && Object.keys(findLimitErrors(form)).length > 0);
+  const isEmailChanged = email !== (user?.email ?? '');
+  const options = [
+    ...sites.flatMap((site) => ['--site', site]),
+    ...(isEmailChanged ? ['--email', email || 'none'] : []),
+    ...(isTenant ? limitOptionsOf(form, limitFormOf(user?.limits)) : []),
+  ];
   const save = async () => {
     const { blocked = false, generation = 0 } = user ?? {};
     await callApi('SetUser', {
-      user: { name, role, blocked, generation, limits: isTenant ? parseLimitForm(form) : null },
+      user: {
+        name,
+        role,
+        blocked,
+        generation,
+        ...(isSiteUser && { sites }),
+        ...(isEmailChanged && { email }),
+        limits: isTenant ? parseLimitForm(form) : null,
+      },
     });
     showToast(t('Saved the user {}.', name));
     if (!user) location.assign(linkTo('access', 'users', name));
@@ -76,6 +99,25 @@ export function UserDialog({ user, onClose }: { user?: User; onClose: () => void
         onChange={setRole}
       />
       {role !== 'admin' && <OwnAccountWarning name={name} />}
+      {isSiteUser && (
+        <TextField
+          label={t('Allowed sites')}
+          example="wiki.example.com *.home.example"
+          hint={t('Separated by spaces. Each is a host, optionally with a path.')}
+          isRequired
+          error={invalidSite && t('{} is not a valid site.', invalidSite)}
+          value={siteText}
+          onChange={setSiteText}
+        />
+      )}
+      <TextField
+        label={t('Email address')}
+        example="anna@example.com"
+        hint={t("Optional. Protected sites receive it with the user's name.")}
+        error={isEmailValid ? undefined : t('This is not a valid email address.')}
+        value={email}
+        onChange={(text) => setEmail(text.trim())}
+      />
       {isTenant && <LimitFields form={form} onChange={setForm} />}
     </FormDialog>
   );

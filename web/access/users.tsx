@@ -20,7 +20,8 @@ export function UserStateBadge({ user: { error, blocked } }: { user: User }) {
   return blocked ? <Badge tone="bad">{t('Blocked')}</Badge> : <Badge tone="ok">{t('Active')}</Badge>;
 }
 
-function describeApps({ role, apps, limits }: User): string {
+function describeApps({ role, apps, limits, sites }: User): string {
+  if (role === 'site-user') return sites.join(', ');
   if (role !== 'tenant') return t('All apps');
   return limits?.apps
     ? t('{} of {}', apps.length, formatCount(limits.apps, 'app'))

@@ -1,6 +1,23 @@
 /** The texts of `web/access` and `web/settings`. */
 export const FRENCH_ADMINISTRATION: Readonly<Record<string, string>> = {
   Account: 'Compte',
+  'Can only open the protected sites that you choose.':
+    'Peut seulement ouvrir les sites protégés que vous choisissez.',
+  'Site user': 'Utilisateur de sites',
+  'Allowed sites': 'Sites autorisés',
+  'Separated by spaces. Each is a host, optionally with a path.':
+    'Séparés par des espaces. Chacun est un hôte, éventuellement suivi d’un chemin.',
+  '{} is not a valid site.': '{} n’est pas un site valide.',
+  'Email address': 'Adresse e-mail',
+  "Optional. Protected sites receive it with the user's name.":
+    'Facultative. Les sites protégés la reçoivent avec le nom de l’utilisateur.',
+  'This is not a valid email address.': 'Cette adresse e-mail n’est pas valide.',
+  'May add host access': 'Peut ajouter un accès au nœud',
+  'All permissions of the user': 'Tous les droits de l’utilisateur',
+  'Allow deploys that add access to the node. The token can then become root there.':
+    'Autoriser les déploiements qui ajoutent un accès au nœud. Le jeton peut alors y devenir root.',
+  'A deploy token needs a newer version of covey on this node.':
+    'Un jeton de déploiement nécessite une version plus récente de covey sur ce nœud.',
   'No limit': 'Sans limite',
   Used: 'Utilisé',
   'Allocated CPUs': 'CPU alloués',

@@ -165,6 +165,8 @@ export const FRENCH_COMMON: Readonly<Record<string, string>> = {
   Reload: 'Recharger',
   Menu: 'Menu',
   Pages: 'Pages',
+  'Your sites': 'Vos sites',
+  'You are signed in as {}.': 'Session ouverte en tant que {}.',
   'Sign out': 'Se déconnecter',
   'Signing in…': 'Connexion en cours…',
   'Sign in with {}': 'Se connecter avec {}',

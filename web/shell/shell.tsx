@@ -1,6 +1,6 @@
 import { FileQuestion } from 'lucide';
 import type { ComponentType } from 'preact';
-import { useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { WhoAmIReply__Output as WhoAmI } from '../../src/generated/covey/v1/WhoAmIReply.ts';
 import { AccessPage } from '../access/page.tsx';
 import { ActivityPage } from '../activity/page.tsx';
@@ -19,13 +19,14 @@ import { AppsPage, OverviewPage } from '../overview/page.tsx';
 import { SearchPage } from '../search/page.tsx';
 import { Palette, usePaletteShortcut } from '../search/palette.tsx';
 import { SettingsPage } from '../settings/page.tsx';
-import { UNKNOWN_CLUSTER, useCluster, useFetched, useIsOutdated, useRoute } from '../state.ts';
+import { followLive, UNKNOWN_CLUSTER, useCluster, useFetched, useIsOutdated, useRoute } from '../state.ts';
 import { Alert, ErrorAlert, PageError } from '../ui/alert.tsx';
 import { Button, LinkButton } from '../ui/button.tsx';
 import { PageHeader } from '../ui/layout.tsx';
 import { Empty, Loading } from '../ui/states.tsx';
 import { Toasts } from '../ui/toast.tsx';
 import { isPageHidden } from './navigation.ts';
+import { OwnSites } from './own-sites.tsx';
 import { Sidebar } from './sidebar.tsx';
 
 /** The pages by the first segment of their URL. */
@@ -49,21 +50,31 @@ const PAGES = new Map<string, ComponentType<PageProps>>([
 /** These pages work without the cluster's state, so that an admin can always revoke a token. */
 const INDEPENDENT_PAGES = ['access', 'users', 'activity', 'history', 'operation', 'settings'];
 
-/** The frame around every page: the sidebar, the command palette, the toasts and the action dialog. */
+/** The web UI of a signed-in user. It requests nothing about the cluster until their role is known. */
 export function Shell() {
+  const { data: me, error } = useFetched<WhoAmI>((signal) => callApi('WhoAmI', {}, signal));
+  if (me?.role === 'site-user') return <OwnSites me={me} />;
+  // An older peer does not implement `WhoAmI`.
+  return me || error ? <ClusterFrame me={me} /> : <Loading />;
+}
+
+/** The frame around every page: the sidebar, the command palette, the toasts and the action dialog. */
+function ClusterFrame({ me }: { me: WhoAmI | undefined }) {
+  useEffect(() => {
+    const unmounted = new AbortController();
+    void followLive(unmounted.signal);
+    return () => unmounted.abort();
+  }, []);
   const route = useRoute();
   const { data: loaded, error } = useCluster();
   const cluster = loaded ?? (error && UNKNOWN_CLUSTER);
   const hasData = loaded !== undefined || INDEPENDENT_PAGES.includes(route[0] ?? '');
-  const { data: me, error: identityError } = useFetched<WhoAmI>((signal) => callApi('WhoAmI', {}, signal));
   const [action, openAction] = useState<UiAction>();
   const [isSearching, setIsSearching] = useState(false);
   usePaletteShortcut(() => setIsSearching(true));
-  // An older peer does not implement `WhoAmI`.
-  const isIdentified = me !== undefined || identityError !== undefined;
   const ui = useMemo<UiContext | undefined>(
-    () => (cluster && isIdentified ? { cluster, me, openAction, ...permissionsOf(me?.role) } : undefined),
-    [cluster, JSON.stringify(me), isIdentified],
+    () => (cluster ? { cluster, me, openAction, ...permissionsOf(me?.role) } : undefined),
+    [cluster, JSON.stringify(me)],
   );
   const main = useFocusAfterNavigation(route);
   const page = useMemo(() => <Page key={route[0]} route={route} />, [route]);

@@ -28,7 +28,8 @@ async function startSingleSignOn(): Promise<void> {
   location.assign(url);
 }
 
-const Frame = ({ children }: { children: ComponentChildren }) => (
+/** The frame of the pages that show nothing of the cluster. */
+export const Frame = ({ children }: { children: ComponentChildren }) => (
   <main class="sign-in stack">
     <h1>
       <Brand />

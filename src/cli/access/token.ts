@@ -22,7 +22,8 @@ const addHelp = `
 With \`--deploy\`, the token can run \`covey up\`, \`covey app push\` and
 \`covey app deploy\` for one existing app. It cannot destroy, restore, exec, read
 variables or change who has access. Deployed code can still read the app's data.
-Unless a tenant owns the app, that code can also become root on the node.
+A deploy is refused if it adds access to the node that the running release
+lacks, such as a host mount or privileged mode.
 
 Examples:
   covey user token add anna --note laptop --for 90d > token
@@ -32,6 +33,7 @@ interface AddOptions {
   note?: string;
   for?: string;
   deploy?: string;
+  allowHostAccess?: true;
 }
 
 export function tokenCommand(): Command {
@@ -42,6 +44,7 @@ export function tokenCommand(): Command {
     .addHelpText('after', addHelp)
     .argument('<user>', 'user that the token authenticates as')
     .option('--deploy <app>', 'limit the token to deploying this app')
+    .option('--allow-host-access', 'let a deploy token add access to the node, and so become root there')
     .option('--note <text>', "describe the token's purpose")
     .option('--for <time>', 'expire the token after this time, such as 12h or 90d (default: never)')
     .action(async (user: string, options: AddOptions, subcommand: Command) => {
@@ -53,7 +56,8 @@ export function tokenCommand(): Command {
         });
       await withPeer(subcommand, async (session) => {
         const deployApp = await resolveAppName(options.deploy ?? '', session);
-        const reply = await createToken(session, { user, note: options.note ?? '', seconds, deployApp });
+        const { note = '', allowHostAccess = false } = options;
+        const reply = await createToken(session, { user, note, seconds, deployApp, allowHostAccess });
         if (session.json) return printJson(reply);
         // The notices go to standard error, so that the token alone can be piped.
         for (const line of [...(reply.token ? [createdText(reply.token)] : []), ...reply.notices])
@@ -84,10 +88,11 @@ export function tokenCommand(): Command {
 /** @throws CoveyError `refused` if an older peer has ignored the limit */
 async function createToken(
   { connection, signal }: CliSession,
-  request: { user: string; note: string; seconds: number; deployApp: string },
+  request: { user: string; note: string; seconds: number; deployApp: string; allowHostAccess: boolean },
 ): Promise<MakeTokenReply> {
   const reply = await connection.call(clusterMethods.MakeToken, request, { signal });
-  if (request.deployApp === '' || reply.token?.deployApp) return reply;
+  const isLimited = request.allowHostAccess ? reply.token?.deployApp : reply.token?.restricted;
+  if (request.deployApp === '' || isLimited) return reply;
   await connection.call(clusterMethods.RemoveToken, { id: reply.token?.id ?? '' }, { signal });
   throw new CoveyError('refused', 'Cannot create a deploy token: the peer runs an older version of covey.', {
     hint: 'Finish the upgrade of the cluster, and try again.',
@@ -112,9 +117,9 @@ function tokensText({ tokens }: TokensReply): string {
   return formatTable(['TOKEN', 'USER', 'NOTE', 'BY', 'SINCE', 'UNTIL'], rows, 'No tokens.');
 }
 
-function userText({ user, deployApp, appDestroyed }: Token): string {
+function userText({ user, deployApp, appDestroyed, restricted }: Token): string {
   if (deployApp === '') return user;
-  return `${user} (deploys ${deployApp}${appDestroyed ? ', destroyed' : ''})`;
+  return `${user} (deploys ${deployApp}${appDestroyed ? ', destroyed' : restricted ? '' : ', may add host access'})`;
 }
 
 const untilText = (until: number): string =>

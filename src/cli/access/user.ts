@@ -17,8 +17,11 @@ import {
   limitRows,
   type TenantLimitOptions,
 } from './limits.ts';
+import { addSiteOptions, type SiteOptions, siteRows } from './sites.ts';
 
-type Options = TenantLimitOptions & { role?: string };
+type Options = TenantLimitOptions & SiteOptions & { role?: string };
+
+const addUserOptions = (command: Command): Command => addLimitOptions(addSiteOptions(command));
 
 const roleOption = () =>
   new Option('--role <role>', "set the user's role; see docs/guides/access.md").choices(ROLES);
@@ -33,20 +36,22 @@ Example:
 const setHelp = `
 Settings that you omit do not change. A repeatable option replaces the entire
 list. The value \`none\` clears a setting: it removes a numeric limit, resets the
-runtime, and allows no repositories, domains or ports.
+runtime, removes the email address, and allows no repositories, domains or
+ports.
 
 Example:
   covey user set agency --apps 10 --disk none`;
 
 export function userCommand(): Command {
   const command = new Command('user').description('manage users and their tokens').addHelpText('after', help);
-  addLimitOptions(
+  addUserOptions(
     command
       .command('add')
       .description('create a user')
       .addHelpText(
         'after',
         '\nExamples:\n  covey user add anna --role viewer' +
+          '\n  covey user add ben --role site-user --site wiki.example.com --email ben@example.com' +
           "\n  covey user add agency --role tenant --repo 'git.example.com/agency/*' --domain '*.agency.example' --apps 5 --memory 4G",
       )
       .argument('<name>', 'name of the user; must match the name in their certificate, if they have one')
@@ -59,10 +64,10 @@ export function userCommand(): Command {
       });
     });
   });
-  addLimitOptions(
+  addUserOptions(
     command
       .command('set')
-      .description("change a user's role or limits")
+      .description("change a user's role, sites or limits")
       .addHelpText('after', setHelp)
       .argument('<name>', 'name of the user')
       .addOption(roleOption()),
@@ -145,15 +150,21 @@ async function findUser(name: string, { connection, signal }: CliSession): Promi
   return users.find((each) => each.name === name);
 }
 
-type UserSpec = Pick<User, 'role'> & Partial<Pick<User, 'limits' | 'blocked'>>;
+type UserSpec = Pick<User, 'role'> & Partial<Pick<User, 'limits' | 'blocked' | 'sites' | 'email'>>;
 
 function toUserSpec(options: Options, current: User | undefined): UserSpec {
   const { role: roleName = current?.role ?? '' } = options;
-  const { role: _, ...limits } = options;
+  const { role: _, site: sites = [], email, ...limits } = options;
+  if (sites.includes('none'))
+    throw new CoveyError('invalid', 'A site user needs at least one site.', {
+      hint: 'To deny all sites, block or remove the user.',
+    });
   const isTenant = roleName === 'tenant' || Object.keys(limits).length > 0;
   return {
     role: roleName,
     blocked: current?.blocked ?? false,
+    sites,
+    ...(email !== undefined && { email: email === 'none' ? '' : email }),
     // The peer rejects limits for roles other than tenant, so they are sent if the user set any.
     limits: isTenant ? (applyLimitOptions(limits, current?.limits) as User['limits']) : null,
   };
@@ -170,10 +181,26 @@ async function updateUser(
 ): Promise<void> {
   await withPeer(command, async (session) => {
     const current = await findUser(name, session);
-    const { role: roleName, limits = null, blocked = false } = update(current);
-    const updated = { name, role: roleName, limits, blocked, generation: current?.generation ?? 0 };
+    const { role: roleName, limits = null, blocked = false, sites = [], email } = update(current);
+    const siteFields = { sites, ...(email !== undefined && { email }) };
+    const updated = {
+      name,
+      role: roleName,
+      limits,
+      blocked,
+      ...siteFields,
+      generation: current?.generation ?? 0,
+    };
     const { connection, signal } = session;
     const { user: saved } = await connection.call(clusterMethods.SetUser, { user: updated }, { signal });
+    if (email && saved?.email !== email)
+      throw new CoveyError(
+        'refused',
+        `Saved ${name} without the email address: the peer runs an older version of covey.`,
+        {
+          hint: 'Finish the upgrade of the cluster, and set the address again.',
+        },
+      );
     if (saved)
       printUser(
         { ...saved, apps: current?.apps ?? [], tokens: current?.tokens ?? 0, login: current?.login ?? null },
@@ -195,7 +222,7 @@ function userText(account: User): string {
   const extraRows: [string, string][] = [['tokens', String(tokens)]];
   if (account.login) extraRows.push(['login', loginText(account.login)]);
   if (apps.length > 0) extraRows.push(['owns', apps.join(', ')]);
-  return formatTitledList(title, alignLabeledRows([...rows, ...extraRows]));
+  return formatTitledList(title, alignLabeledRows([...rows, ...siteRows(account), ...extraRows]));
 }
 
 function loginText({ issuer, subject, disabled }: LoginBinding): string {

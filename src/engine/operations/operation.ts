@@ -51,6 +51,8 @@ export interface AppOperation {
   caller?: OperationRequest['caller'] | undefined;
   /** Set if the requester is a tenant. */
   tenant?: Tenant | undefined;
+  /** Set if the requester has a deploy token. */
+  deployScope?: OperationRequest['deployScope'] | undefined;
   /** Runs one step before the plan exists. Pass `app` if the step concerns the source app. */
   prepare(node: string, title: string, action: Action, app?: string): Promise<unknown>;
   /** Undoes a step of `prepare`. A failure is logged, and the undo is retried later. */
@@ -164,6 +166,7 @@ async function runWithLocks(
       refusesDataRisks: request.refusesDataRisks || deployScope !== undefined,
       caller: request.caller,
       tenant,
+      deployScope,
       prepare: async (node, title, action, sourceApp) => {
         const prepared = step(node, title, action, sourceApp);
         // `follow` is never undone: the record requires its state, which may have been running

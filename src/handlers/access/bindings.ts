@@ -89,21 +89,34 @@ const concurrentChange = () =>
  */
 export async function bindAccount(
   kv: Kv,
-  identity: { account: Account; name: string; role: StaffRole | undefined; groups: string[] },
+  identity: {
+    account: Account;
+    name: string;
+    role: StaffRole | undefined;
+    sites?: string[] | undefined;
+    groups: string[];
+  },
   signal: AbortSignal,
 ): Promise<StoredBinding | undefined> {
-  const { account, name: claimed, role, groups } = identity;
+  const { account, name: claimed, role, sites, groups } = identity;
   // Only the date is stored, so that concurrent sign-ins of one account rarely change the binding.
-  const signIn = { ...account, groupRole: role, groups, signedInOn: new Date().toISOString().slice(0, 10) };
+  const signIn = {
+    ...account,
+    groupRole: role,
+    groupSites: sites,
+    groups,
+    signedInOn: new Date().toISOString().slice(0, 10),
+  };
   for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
     const state = await loadBindings(kv, signal);
     const own = state.bindings.find(({ value }) => isBoundTo(value, account));
     const value: Binding = { ...own?.value, ...signIn };
-    if (own && isDeepStrictEqual({ groupRole: undefined, ...own.value }, value)) return own;
+    if (own && isDeepStrictEqual({ groupRole: undefined, groupSites: undefined, ...own.value }, value))
+      return own;
     const userName = matchUserName(state.userNames, claimed);
     if (own === undefined) {
       assertUnbound(bindingsForName(state, claimed), account);
-      if (userName === undefined && role === undefined) return undefined;
+      if (userName === undefined && role === undefined && sites === undefined) return undefined;
     }
     const name = own?.name ?? userName ?? claimed;
     const op = setBindingOp(name, value);

@@ -100,7 +100,7 @@ export function guardClusterHandlers(
 }
 
 const isUnfiltered = ({ role, deployScope }: Caller): boolean =>
-  deployScope === undefined && role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
+  deployScope === undefined && ['peer', 'admin', 'operator'].includes(role);
 
 const guardUnary =
   (rule: CallRule, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
@@ -149,7 +149,7 @@ async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) 
 }
 
 /**
- * Checks the request and returns the response filters for a tenant, a viewer, a monitor or a deploy
+ * Checks the request and returns the response filters for a role below operator, or for a deploy
  * token. A tenant's deploy token is subject to the limits of both.
  * @throws CoveyError `denied`, or `not-found` for an app that the tenant does not own
  */

@@ -5,6 +5,7 @@ export const USER_ACCESS_RULES: AccessRules = {
     does: 'view their own identity',
     staff: ALL_STAFF,
     tenant: noApps,
+    siteUser: true,
     deployToken: {
       ...anyRequest,
       filterResponse: ({ name, role, token }, _view, { app }) => ({ name, role, token, deployApp: app.name }),

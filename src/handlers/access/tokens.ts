@@ -1,4 +1,4 @@
-import { DEPLOY_HASH_PREFIX, deployScopeOf, isInDeployScope } from '../../access/deploy-token.ts';
+import { deployScopeOf, hashPrefixOf, isInDeployScope } from '../../access/deploy-token.ts';
 import type { TokenRecord, User } from '../../access/people.ts';
 import { makeToken } from '../../access/token.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
@@ -7,6 +7,7 @@ import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records
 import type { Token } from '../../generated/covey/v1/Token.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { assertRestrictedTokensSupported, type ListPeers } from './node-support.ts';
 import {
   isTokenOf,
   loadToken,
@@ -47,12 +48,18 @@ export function makeTokenHandler({
   kv,
   logger,
   authority,
+  listPeers,
 }: Pick<ClusterContext, 'kv' | 'logger'> & {
+  listPeers: ListPeers;
   /** Returns the certificate of the cluster's CA as PEM, or an empty string without TLS. */
   authority: () => string;
 }): RpcHandlers['Cluster']['MakeToken'] {
-  return async ({ user, note, seconds, deployApp }, { signal, caller }) => {
+  return async ({ user, note, seconds, deployApp, allowHostAccess }, { signal, caller }) => {
     assertTokenRequest(note, seconds);
+    if (allowHostAccess && !deployApp)
+      throw new CoveyError('invalid', '`--allow-host-access` applies only to a deploy token.', {
+        hint: 'Add `--deploy APP`, or omit `--allow-host-access`.',
+      });
     const found = await loadUser(kv, user, signal);
     if (found === undefined || !('value' in found) || found.value.removed) throw userNotFoundError(user);
     if (found.value.blocked) {
@@ -62,6 +69,12 @@ export function makeTokenHandler({
     }
     const app = deployApp ? findApp(await loadRecords(kv, signal), deployApp) : undefined;
     if (app) assertMayDeploy(user, found.value, app);
+    const deploy = app && {
+      app: app.name,
+      app_created_at: app.record.created_at ?? 0,
+      ...(!allowHostAccess && { restricted: true }),
+    };
+    if (deploy?.restricted) assertRestrictedTokensSupported(listPeers());
     const pem = authority();
     if (pem === '') {
       throw new CoveyError('refused', 'Cannot create a token: the peers have no TLS certificates.', {
@@ -72,8 +85,8 @@ export function makeTokenHandler({
     const now = Date.now();
     const value: TokenRecord = {
       user,
-      hash: app ? `${DEPLOY_HASH_PREFIX}${hash}` : hash,
-      ...(app && { deploy: { app: app.name, app_created_at: app.record.created_at ?? 0 } }),
+      hash: `${hashPrefixOf(deploy)}${hash}`,
+      ...(deploy && { deploy }),
       note,
       by: caller.name,
       since: new Date(now).toISOString(),
@@ -92,11 +105,21 @@ export function makeTokenHandler({
         hint: 'Try again.',
       });
     }
-    logger.info({ user, token: id, app: app?.name, until: value.until, by: caller.name }, 'Created a token');
+    logger.info(
+      {
+        user,
+        token: id,
+        app: app?.name,
+        restricted: deploy?.restricted,
+        until: value.until,
+        by: caller.name,
+      },
+      'Created a token',
+    );
     return {
       token: toTokenMessage({ name: id, index: 0, value }),
       text,
-      ...(app && { notices: deployNoticesOf(app) }),
+      ...(app && { notices: deployNoticesOf(app, allowHostAccess) }),
     };
   };
 }
@@ -114,12 +137,13 @@ function assertMayDeploy(user: string, { role }: User, { name, record }: Existin
 }
 
 /** Returns the access that the holder of a deploy token gets through the code that they deploy. */
-function deployNoticesOf({ name, record: { owner } }: ExistingRecord): string[] {
+function deployNoticesOf({ name, record: { owner } }: ExistingRecord, allowHostAccess: boolean): string[] {
+  const onNode = allowHostAccess
+    ? `The compose file of ${name} can request privileged mode and host mounts, and its update.sh runs on the node. Anyone who has this token can become root on a node that way, and so control the cluster.`
+    : `A deploy cannot add access to the node, but keeps the access that ${name} has. If the app is privileged, or mounts the Docker socket or its own project directory writable, anyone who has this token can become root on a node.`;
   return [
     `Deployed code can still read, change and delete the data of ${name}, and read its variables and secrets.`,
-    owner
-      ? `That code runs within the limits of the tenant ${owner}.`
-      : `${name} belongs to no tenant, so it is not sandboxed: its compose file can request privileged mode and host mounts, and its update.sh runs on the node. Anyone who has this token can become root on a node that way, and so control the cluster. Only a tenant's app prevents that.`,
+    owner ? `That code runs within the limits of the tenant ${owner}.` : onNode,
   ];
 }
 

@@ -117,6 +117,6 @@ export function toTokenMessage(token: TokenEntry): Token {
     by,
     since: toUnixMs(since),
     until: toUnixMs(until),
-    ...(deploy && { deployApp: deploy.app }),
+    ...(deploy && { deployApp: deploy.app, restricted: deploy.restricted ?? false }),
   };
 }

@@ -1,3 +1,4 @@
+import { roleOfGroupAccess } from '../../access/authenticate.ts';
 import {
   assertUserName,
   foldCase,
@@ -20,6 +21,8 @@ import type { User__Output as GivenUser, User as UserMessage } from '../../gener
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { bindingsForName, loadBindings, removeBindingOp, toLoginBindingMessage } from './bindings.ts';
+import { assertSiteUsersSupported, type ListPeers } from './node-support.ts';
+import { validateSiteFields } from './site-users.ts';
 import {
   createTenantUsageReader,
   isTokenOf,
@@ -38,11 +41,13 @@ type UserDeps = Pick<ClusterContext, 'kv' | 'logger' | 'memory' | 'members'>;
 /** Returns the caller's name and role, and for a tenant also their limits, apps and usage. */
 export function whoAmIHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHandlers['Cluster']['WhoAmI'] {
   return async (_, { caller }) => {
-    const { name, role, user = name, tokenId: token = '', tenant } = caller;
+    const { name, role, user = name, tokenId: token = '', tenant, sites, email } = caller;
     return {
       name: user,
       role,
       token,
+      ...(sites && { sites: [...sites] }),
+      ...(email && { email }),
       ...(tenant && {
         limits: toLimitsMessage(tenant.limits),
         apps: tenantAppNames(memory, tenant.name),
@@ -79,7 +84,7 @@ export function usersHandler({
 function toUserMessage(user: UserEntry): UserMessage {
   const { name, index: generation } = user;
   if ('error' in user) return { name, generation, error: user.error };
-  const { role, limits, blocked, by, since } = user.value;
+  const { role, limits, blocked, by, since, sites, email } = user.value;
   return {
     name,
     generation,
@@ -88,6 +93,8 @@ function toUserMessage(user: UserEntry): UserMessage {
     by,
     since: toUnixMs(since),
     limits: limits ? toLimitsMessage(limits) : null,
+    ...(sites && { sites }),
+    ...(email && { email }),
   };
 }
 
@@ -109,7 +116,7 @@ function toLimitsMessage({ repositories, domains, nodes, ports, ...amounts }: Te
   };
 }
 
-export function setUserHandler(deps: UserDeps): RpcHandlers['Cluster']['SetUser'] {
+export function setUserHandler(deps: UserDeps & { listPeers: ListPeers }): RpcHandlers['Cluster']['SetUser'] {
   return async ({ user: requested }, { signal, caller }) => {
     const { kv, logger } = deps;
     const { name = '', generation = 0, blocked = false } = requested ?? {};
@@ -134,9 +141,24 @@ export function setUserHandler(deps: UserDeps): RpcHandlers['Cluster']['SetUser'
     const bindings = existing ? [] : bindingsForName(await loadBindings(kv, signal), name);
     // Clients block an unknown name as an admin, the role of its certificate. For a name that signs
     // in through the provider, unblocking would then be a promotion.
-    if (blocked && role === 'admin' && bindings[0]) role = bindings[0].value.groupRole ?? 'monitor';
+    let current: Pick<User, 'sites' | 'email'> = existing && 'value' in existing ? existing.value : {};
+    if (blocked && role === 'admin' && bindings[0]) {
+      const { groupRole, groupSites: sites } = bindings[0].value;
+      role = roleOfGroupAccess({ role: groupRole, sites }) ?? 'monitor';
+      current = { sites };
+    }
+    const siteFields = validateSiteFields({ name, role }, requested ?? {}, current);
+    if (role === 'site-user' && !current.sites) assertSiteUsersSupported(deps.listPeers());
     const since = existing && 'value' in existing ? existing.value.since : new Date().toISOString();
-    const value: User = { role, blocked, removed: false, by: caller.name, since, ...(limits && { limits }) };
+    const value: User = {
+      role,
+      blocked,
+      removed: false,
+      by: caller.name,
+      since,
+      ...(limits && { limits }),
+      ...siteFields,
+    };
     const key = `${USER_PREFIX}${name}`;
     const ops: KvOp[] = [{ op: 'cas', key, value: JSON.stringify(value), index: previous?.index ?? 0 }];
     // The account of a removed user must not get the role of a new user with the same name.

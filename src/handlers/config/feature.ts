@@ -1,3 +1,4 @@
+import { cachedPeers } from '../../cluster/node-support.ts';
 import { defineChecks, errorFinding, okFinding } from '../../lib/check.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { ListSettingParts } from '../backups/index.ts';
@@ -22,7 +23,7 @@ const CHECK_HINT = 'Run `covey cluster config list` to see the settings of each 
  * @param settings is opened with the core, because the proxies need it before any feature exists
  */
 export function configFeature(
-  { cluster, proxies, watched }: Core,
+  { cluster, proxies, watched, gossip }: Core,
   { vault }: SecretsFeature,
   settings: NodeSettings,
 ): ConfigFeature {
@@ -34,7 +35,7 @@ export function configFeature(
     listSettingParts: createSettingPartsLister(store),
     rules: CONFIG_ACCESS_RULES,
     handlers: {
-      Cluster: configHandlers({ ...cluster, store, reportThisNode }),
+      Cluster: configHandlers({ ...cluster, store, reportThisNode, listPeers: () => cachedPeers(gossip) }),
       Peer: { NodeConfig: (_request, { signal }) => reportThisNode(signal) },
     },
     tasks: { 'cluster settings': sync.run },

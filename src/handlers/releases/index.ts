@@ -1,4 +1,5 @@
 export type { ReleasesFeature } from './feature.ts';
+export { loadPushed } from './push/push.ts';
 export {
   findRollbackTarget,
   listAppReleases,

@@ -10,5 +10,5 @@ export const ROUTE_ACCESS_RULES: AccessRules = {
   },
   Maintenance: { does: 'change the maintenance mode of apps', staff: WRITERS, tenant: ownApp },
   Protect: { does: 'change the protection of sites', staff: WRITERS, tenant: ownApp },
-  OpenSite: { does: 'open protected sites', staff: READERS, tenant: ownApp },
+  OpenSite: { does: 'open protected sites', staff: READERS, tenant: ownApp, siteUser: true },
 };

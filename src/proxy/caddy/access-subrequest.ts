@@ -1,6 +1,7 @@
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
 import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
+import { identityRoutes, saveIdentityHandler } from './identity-headers.ts';
 import { ACCESS_VARIABLE, isPending, NO_STORE } from './protection.ts';
 
 /** Returns the socket on which the peer decides whether a request may reach a protected site. */
@@ -36,12 +37,15 @@ export const ACCESS_STATUS = {
 /** The names of covey's cookies at a site contain this text. */
 export const ACCESS_COOKIE_PREFIX = 'covey-access-';
 
-/** Returns the route that asks the peer about a protected request, as `forward_auth` does. */
+/**
+ * Returns the route that asks the peer about a protected request, as `forward_auth` does, and then
+ * passes the user's identity to the app.
+ */
 export function accessCheckRoute(run: string): ConditionalRoute {
   const { app, host, method, uri, client, forwardedFor } = ACCESS_REQUEST_HEADERS;
   const sessionCookie = '{http.reverse_proxy.header.Set-Cookie}';
   const admit = [
-    { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }] },
+    { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }, saveIdentityHandler] },
     {
       match: [{ not: [{ vars: { [sessionCookie]: [''] } }] }],
       handle: [{ handler: 'headers', response: { add: { 'Set-Cookie': [sessionCookie] } } }],
@@ -76,8 +80,12 @@ export function accessCheckRoute(run: string): ConditionalRoute {
       { match: { status_code: [ACCESS_STATUS.healthCheck] }, routes: [statusOnly] },
     ],
   };
-  return { match: [isPending], handle: [check] };
+  const routes = [{ match: [isPending], handle: [check] }, ...identityRoutes];
+  return { match: [isForProtectedApp], handle: [{ handler: 'subroute', routes }] };
 }
+
+/** Also matches a request that the peer is not asked about. */
+const isForProtectedApp = { not: [{ vars: { [ACCESS_VARIABLE]: [''] } }] };
 
 const deleteAuthorization = { handle: [{ handler: 'headers', request: { delete: ['Authorization'] } }] };
 

@@ -179,10 +179,10 @@ export async function startDeployNode(options: {
   const { Cluster } = handlersWith({
     Cluster: {
       Users: usersHandler(deps),
-      SetUser: setUserHandler(deps),
+      SetUser: setUserHandler({ ...deps, listPeers: () => [] }),
       WhoAmI: whoAmIHandler(deps),
       Tokens: tokensHandler(deps),
-      MakeToken: makeTokenHandler({ kv, logger, authority: () => tls.ca }),
+      MakeToken: makeTokenHandler({ kv, logger, authority: () => tls.ca, listPeers: () => [] }),
       Apps: appsHandler(deps),
       App: appHandler(deps),
       BaseDomain: async () => ({}),

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -126,6 +126,49 @@ test('covey push and covey deploy work with the deploy token of their app, and w
   expect(JSON.parse(listed.stdout).apps).toMatchObject([{ name: apps[2] }]);
 });
 
+test('a deploy token adds no access to the node, also not through a later deploy by an admin', async () => {
+  const token = await createToken(blog);
+  const cwd = await commit(blog, 3, ', cap_add: [SYS_TIME]');
+  const push = ['push', '--name', blog, '--wait'];
+  const refusal = /may not add access to the node.\n.*Service web sets `cap_add: SYS_TIME`/;
+  expect((await covey(push, { cwd, token })).stderr).toMatch(refusal);
+  expect((await covey(['deploy', `covey:${blog}`, 'main'])).stderr).toMatch(refusal);
+  expect(await environmentOf(apps[1])).toContain('VERSION=2');
+
+  await succeed(push, { cwd });
+  await commit(blog, 4, ', cap_add: [SYS_TIME]');
+  await succeed(push, { cwd, token });
+  expect(await environmentOf(apps[1])).toContain('VERSION=4');
+
+  await commit(blog, 5, ', cap_add: [SYS_NICE]');
+  const trusted = await succeed(['token', 'add', 'ci', '--deploy', blog, '--allow-host-access']);
+  await succeed(push, { cwd, token: trusted.stdout });
+  expect((await succeed(['token', 'list'])).stdout).toContain('may add host access');
+});
+
+test('a deploy token fetches only the submodules of the running release', async () => {
+  const token = await createToken(wiki);
+  const library = await commit('library', 1);
+  const dir = join(root, wiki);
+  await git(
+    dir,
+    '-c',
+    'protocol.file.allow=always',
+    'submodule',
+    'add',
+    '-q',
+    `file://${library}`,
+    'library',
+  );
+  await commit(wiki, 3);
+  const deploy = ['deploy', wikiUrl, 'main', '--wait'];
+  expect((await covey(deploy, { token })).stderr).toMatch(/may not add access.*the submodule library/s);
+  await succeed(deploy);
+  await commit(wiki, 4);
+  await succeed(deploy, { token });
+  expect(await environmentOf(apps[2])).toContain('VERSION=4');
+});
+
 test('covey up from a checkout without .env keeps the variables, and the token dies with its app', async () => {
   const laptop = await commit(shop, 1, ', env_file: .env');
   await writeFile(join(laptop, '.env'), 'PASSWORD=made-up-value\n');
@@ -146,6 +189,13 @@ test('covey up from a checkout without .env keeps the variables, and the token d
   expect(await environmentOf(shop)).toEqual(expect.arrayContaining(['VERSION=2', 'PASSWORD=made-up-value']));
 
   await succeed([...up, '--env', 'TAG=v2'], job);
+  const compose = await readFile(join(job.cwd, 'compose.yaml'), 'utf8');
+  await writeFile(join(job.cwd, 'compose.yaml'), compose.replace('env_file', 'pid: $MODE, env_file'));
+  for (const flags of [[], ['--plan'], ['--rehearse']])
+    expect((await covey(['up', '--name', shop, '--env', 'MODE=host', ...flags], job)).stderr).toContain(
+      'Service web sets `pid: host`',
+    );
+  await writeFile(join(job.cwd, 'compose.yaml'), compose);
   await writeFile(join(job.cwd, '.env'), '');
   expect((await covey(up, job)).stderr).toContain('may not delete variables (PASSWORD)');
   expect((await covey(['destroy', shop, '--yes'], job)).stderr).toContain('may not destroy apps');
@@ -158,11 +208,14 @@ test('covey up from a checkout without .env keeps the variables, and the token d
   expect((await succeed(['token', 'list'])).stdout).toContain(`ci (deploys ${shop}, destroyed)`);
 });
 
-test('the CLI revokes the token and does not print it if an older peer ignores --deploy', async () => {
+test.each([
+  ['--deploy', ''],
+  ['the restriction', 'shop'],
+])('the CLI revokes the token and does not print it if an older peer ignores %s', async (_, deployApp) => {
   const revoked: string[] = [];
-  const older = await startServer(await certificates.of('old'), {
+  const older = await startServer(await certificates.of(`old${deployApp}`), {
     Cluster: {
-      MakeToken: async () => ({ token: { id: 'abc', user: 'ci' }, text: 'unlimited-token' }),
+      MakeToken: async () => ({ token: { id: 'abc', user: 'ci', deployApp }, text: 'unlimited-token' }),
       RemoveToken: async ({ id }) => {
         revoked.push(id);
         return {};

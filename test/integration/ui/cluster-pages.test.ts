@@ -99,6 +99,54 @@ describe('access', () => {
     });
   });
 
+  test('adds a site user with valid sites only', async () => {
+    const ui = await openClusterPage('#/access');
+    await ui.click('Add a user');
+    await ui.fill('Name', 'ben');
+    await ui.select('Role', 'site-user');
+    expect(await ui.canSubmit()).toBe(false);
+    await ui.fill('Allowed sites', 'wiki.example.com:8443');
+    expect(await ui.canSubmit()).toBe(false);
+    await ui.fill('Allowed sites', 'wiki.example.com example.com/photos');
+    await ui.fill('Email address', 'ben@example.com');
+    await ui.expectNoDefects();
+    await ui.submit(
+      'covey user add ben --role site-user --site wiki.example.com --site example.com/photos --email ben@example.com',
+    );
+    const sites = ['wiki.example.com', 'example.com/photos'];
+    expect(ui.requests.SetUser).toMatchObject([
+      { user: { role: 'site-user', sites, email: 'ben@example.com' } },
+    ]);
+  });
+
+  test('creates a deploy token, revokes it if the peer ignores the restriction, and marks such tokens', async () => {
+    const [deployApp = ''] = FAKE_TENANT.apps;
+    const token = { id: 'aaaaaaaaaaaa', user: 'alice', deployApp };
+    const ui = await openClusterPage('#/access/tokens', ({ responses }) => {
+      responses.Tokens = () => ({ tokens: [token, { ...token, id: 'bbbbbbbbbbbb', restricted: true }] });
+      responses.MakeToken = () => ({ token, text: 'the-new-token', notices: ['It can become root.'] });
+    });
+    await ui.waitForText('May add host access');
+    expect((await ui.page.content()).split('May add host access')).toHaveLength(2);
+    await ui.expectNoDefects();
+    await ui.click('Create a token');
+    await ui.fill('Description', 'CI');
+    await ui.select('User', 'alice');
+    await ui.select('Permissions', deployApp);
+    await ui.page.locator('dialog button[type=submit]').click();
+    await ui.waitForText('needs a newer version of covey');
+    expect(ui.requests.RemoveToken).toEqual([{ id: token.id }]);
+    await ui.page.locator('dialog input[type=checkbox]').click();
+    await ui.submit(
+      `covey user token add alice --deploy ${deployApp} --allow-host-access --note CI --for 30d`,
+    );
+    await ui.waitForText('It can become root.');
+    expect(ui.requests.MakeToken).toMatchObject([
+      { deployApp, allowHostAccess: false },
+      { allowHostAccess: true },
+    ]);
+  });
+
   test('a tenant sees their usage, and makes no call that is reserved for staff', async () => {
     const ui = await openClusterPage('#/access/sso', ({ responses }) => {
       responses.WhoAmI = () => FAKE_TENANT;

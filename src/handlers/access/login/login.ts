@@ -1,11 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { notAUserError } from '../../../access/authenticate.ts';
+import { notAUserError, roleOfGroupAccess } from '../../../access/authenticate.ts';
 import {
   accountFromClaims,
   describeGroups,
   groupsFromClaims,
   type OidcClaims,
+  siteAccessFromClaims,
   userFromClaims,
 } from '../../../access/login.ts';
 import type { Config } from '../../../config/schema.ts';
@@ -69,16 +70,22 @@ export function createSignInEndpoints(deps: {
   /** Returns the token of a new session. */
   async function startSession(claims: OidcClaims, signal: AbortSignal): Promise<string> {
     const { name: claimed, role } = userFromClaims(claims, settings);
+    const granted = { ...(role && { role }), ...siteAccessFromClaims(claims, settings) };
     // A blocked user is bound too, so that a later rename at the provider does not lift the block.
-    const identity = { account: accountFromClaims(claims), name: claimed, role };
+    const identity = { account: accountFromClaims(claims), name: claimed, role, sites: granted.sites };
     const binding = await sessions.bind({ ...identity, groups: groupsFromClaims(claims, settings) }, signal);
     if (binding === undefined) throw withGroups(notAUserError(claimed), claims);
     try {
-      const { user: name } = access.authenticateSignedIn({ name: binding.name, role });
-      return await sessions.begin({ name, role, binding, by: host, milliseconds: session }, signal);
+      const { user: name } = access.authenticateSignedIn({ ...granted, name: binding.name });
+      return await sessions.begin(
+        { name, claims: granted, binding, by: host, milliseconds: session },
+        signal,
+      );
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      throw role === undefined && error.code === 'denied' ? withGroups(error, claims) : error;
+      throw roleOfGroupAccess(granted) === undefined && error.code === 'denied'
+        ? withGroups(error, claims)
+        : error;
     }
   }
 

@@ -1,4 +1,5 @@
-import type { StaffRole, TokenRecord } from '../../../access/people.ts';
+import { roleOfGroupAccess } from '../../../access/authenticate.ts';
+import type { SessionClaims, TokenRecord } from '../../../access/people.ts';
 import { makeToken } from '../../../access/token.ts';
 import { LOGIN_PREFIX, TOKEN_PREFIX } from '../../../app/keys.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
@@ -27,7 +28,7 @@ export interface LoginSessions {
   begin(
     session: {
       name: string;
-      role: StaffRole | undefined;
+      claims: SessionClaims;
       by: string;
       milliseconds: number;
       binding: StoredBinding;
@@ -48,7 +49,8 @@ export function createLoginSessions({
 }): LoginSessions {
   return {
     bind: (identity, signal) => bindAccount(kv, identity, signal),
-    begin: async ({ name, role, by, milliseconds, binding }, signal) => {
+    begin: async ({ name, claims, by, milliseconds, binding }, signal) => {
+      const role = roleOfGroupAccess(claims);
       const now = Date.now();
       const { id, text, hash } = makeToken(authority());
       const until = new Date(now + milliseconds).toISOString();
@@ -59,7 +61,7 @@ export function createLoginSessions({
         since: new Date(now).toISOString(),
         until,
         note: role === undefined ? 'signed in' : `signed in as ${role}`,
-        session: { ...(role && { role }) },
+        session: claims,
       };
       const expired = (await loadTokens(kv, signal)).filter(
         (token) => 'value' in token && token.value.session && Date.parse(token.value.until ?? '') <= now,

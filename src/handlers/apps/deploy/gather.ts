@@ -18,8 +18,9 @@ import {
   loadAppOwner,
 } from '../../tenants/index.ts';
 import { withArchitecture } from './architectures.ts';
+import { obtainReviewedRelease } from './host-access.ts';
 import { withResourcesAcrossNodes } from './next-record.ts';
-import { findReleaseOfCommit, nodesInFetchOrder, obtainRelease } from './obtain.ts';
+import { findReleaseOfCommit, nodesInFetchOrder } from './obtain.ts';
 import type {
   AdmittedDeploy,
   DeployDeps,
@@ -61,7 +62,7 @@ export async function fetchRelease(
     });
   const owner = await loadAppOwner(deps, appWithOwnerOf(deploy), operation.tenant, signal);
   const admittedCommits = owner ? admittedCommitsOf(owner, existing, releases) : [];
-  const { commit } = await obtainRelease({
+  const { commit } = await obtainReviewedRelease(deps, deploy, {
     operation,
     peer: deps.peer,
     master,

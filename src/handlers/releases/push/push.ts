@@ -91,7 +91,14 @@ export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
       if (caller.tenant) await assertTenantOwnsApp(kv, app, caller.tenant, signal);
       if (caller.deployScope) await assertInDeployScope(kv, app, caller.deployScope, signal);
       const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
-      const next = { commit, at: Date.now(), by: caller.name, wanted: keepers, ...(upload && { upload }) };
+      const next = {
+        commit,
+        at: Date.now(),
+        by: caller.name,
+        wanted: keepers,
+        ...(upload && { upload }),
+        ...(caller.deployScope?.isRestricted && { restricted: true }),
+      };
       await changePushed(
         kv,
         name,

@@ -1,6 +1,8 @@
+import type { AuthenticatedCaller } from '../../../access/authenticate.ts';
 import type { ProtectionRule } from '../../../app/protection.ts';
 import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
 import { ACCESS_COOKIE_PREFIX } from '../../../proxy/caddy/access-subrequest.ts';
+import { IDENTITY_RESPONSE_HEADERS } from '../../../proxy/caddy/identity-headers.ts';
 import type { SiteRequest } from './site-request.ts';
 
 /** The peer's response to Caddy. Unless it has an `ACCESS_STATUS`, the client receives it. */
@@ -9,6 +11,20 @@ export interface AccessResponse {
   headers?: Readonly<Record<string, string>>;
   /** Plain text. */
   body?: string;
+}
+
+/** Returns the headers from which Caddy passes the signed-in user to the app. */
+export function identityHeaders({
+  user,
+  email,
+  fullName = user,
+}: AuthenticatedCaller): Record<string, string> {
+  return {
+    [IDENTITY_RESPONSE_HEADERS.user]: user,
+    // Node.js writes one byte for each character of a header, and apps expect UTF-8.
+    [IDENTITY_RESPONSE_HEADERS.name]: Buffer.from(fullName).toString('latin1'),
+    ...(email && { [IDENTITY_RESPONSE_HEADERS.email]: email }),
+  };
 }
 
 /** Returns the name of a cookie. Over TLS, the prefix keeps other hosts from setting it. */

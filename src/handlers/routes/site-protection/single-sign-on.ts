@@ -5,6 +5,7 @@ import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type AccessResponse, accessCookieName, setAccessCookie } from './responses.ts';
 import { type LoadSiteSigner, SIGNED_LIFETIMES_MS, type SiteSigner } from './signing.ts';
+import { mayOpenSite } from './site-permission.ts';
 import { cookieValuesOf, type SiteRequest } from './site-request.ts';
 
 // A site redirects the browser to the web UI with a ticket. The user signs in there, on an origin
@@ -56,13 +57,16 @@ export function readGrant(
   return statesOf(request).some((state) => hashOf(state) === grant.state) ? grant : undefined;
 }
 
-/** Handles `OpenSite`. Its access rule has already checked that the caller may read the app. */
+/** Handles `OpenSite`. A site user learns nothing about an app from it, not even whether it exists. */
 export function openSiteHandler(
   { kv }: Pick<ClusterContext, 'kv'>,
   loadSigner: LoadSiteSigner,
 ): RpcHandlers['Cluster']['OpenSite'] {
-  return async ({ app, ticket: text }, { caller: { tokenId }, signal }) => {
-    const { record } = findApp(await loadRecords(kv, signal), app);
+  return async ({ app, ticket: text }, { caller, signal }) => {
+    const { tokenId } = caller;
+    const records = await loadRecords(kv, signal);
+    const { record } =
+      (caller.sites ? records.readable.find(({ name }) => name === app) : findApp(records, app)) ?? {};
     if (tokenId === undefined)
       throw new CoveyError('refused', 'Signing in to a site requires a token, not a certificate.', {
         hint: "Open the site in a browser, and sign in to the cluster's web UI there.",
@@ -73,7 +77,7 @@ export function openSiteHandler(
         hint: 'Try again, or run `covey node doctor --all` to find the cause.',
       });
     const ticket = signer.open('ticket', text);
-    if (ticket === undefined || !record.protection?.some(({ id }) => id === ticket.rule))
+    if (ticket === undefined || !record?.protection?.some(({ id }) => id === ticket.rule))
       throw new CoveyError(
         'invalid',
         `The link to sign in to a site of ${app} is not valid or has expired.`,
@@ -81,7 +85,12 @@ export function openSiteHandler(
           hint: 'Open the site again.',
         },
       );
+    const [host, path] = [ticket.origin.replace(/^\w+:\/\//, ''), ticket.uri.replace(/\?.*/s, '')];
+    if (!mayOpenSite(caller, record, { host, path }))
+      throw new CoveyError('denied', `${caller.user ?? caller.name} may not open ${host}${path}.`, {
+        hint: 'Ask an admin for access to this site, or sign in as another user.',
+      });
     const grant = signer.sign('grant', { ...ticket, token: tokenId });
-    return { url: `${ticket.origin}${ticket.uri.replace(/\?.*/s, '')}${GRANT_QUERY}${grant}` };
+    return { url: `${ticket.origin}${path}${GRANT_QUERY}${grant}` };
   };
 }

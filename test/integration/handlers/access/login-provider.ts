@@ -41,7 +41,11 @@ export async function startIdentityProvider(
   const claims = new Map<string, object>();
   const provider = new Provider(issuer, {
     clients: [{ ...client, redirect_uris: redirects }],
-    claims: { profile: ['preferred_username'], email: ['email', 'email_verified'], groups: ['groups'] },
+    claims: {
+      profile: ['preferred_username', 'name'],
+      email: ['email', 'email_verified'],
+      groups: ['groups'],
+    },
     scopes: SCOPES.split(' '),
     pkce: { required: () => true },
     ttl: { Interaction: 600, Grant: 600, Session: 600, AccessToken: 600, IdToken: 600 },

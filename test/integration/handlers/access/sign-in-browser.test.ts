@@ -67,3 +67,28 @@ test('a user signs in through the identity provider, returns to the requested pa
   expect(page.url()).toBe(`${SITE}/signed-in`);
   expect(consoleMessages.filter((text) => text.includes('Content Security Policy'))).toEqual([]);
 }, 600_000);
+
+test('a site user sees only their sites', async () => {
+  const node = await startNode({ COVEY_LOGIN_ROLES: '{"interns": ["wiki.example.com", "*.home.example"]}' });
+  await browser?.close();
+  browser = await launchChromium(
+    `--host-resolver-rules=MAP ${new URL(SITE).host}:443 127.0.0.1:${node.port}`,
+  );
+  const page = await browser.newPage();
+  page.setDefaultTimeout(60_000);
+  const calls = new Set<string>();
+  page.on('request', (request) => calls.add(/\/api\/(?!sign-in)(.*)/.exec(request.url())?.[1] ?? 'WhoAmI'));
+  await page.goto(`${SITE}/#/nodes`);
+  await page.locator('::-p-text(Sign in with localhost)').click();
+  await page.locator('input[name=login]').fill('ben');
+  await page.locator('input[name=password]').fill('x');
+  await page.locator('button[type=submit]').click();
+  await page.locator('::-p-text(*.home.example)').wait();
+  expect(await page.$$eval('a', (links) => links.map(({ href }) => href))).toEqual([
+    'https://wiki.example.com/',
+  ]);
+  expect([...calls]).toEqual(['WhoAmI']);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await page.locator('::-p-text(Sign out)').click();
+  await page.locator('::-p-text(Sign in with localhost)').wait();
+}, 600_000);

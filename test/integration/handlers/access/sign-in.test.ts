@@ -105,6 +105,34 @@ test('an account that is not a user gets the highest role of its groups, or an e
   expect(await node.signIn('zoe')).toMatchObject({ error: { message: 'zoe is blocked.' } });
 });
 
+test('groups with sites make a site user, who can use nothing else of the web UI', async () => {
+  const roles = { interns: ['wiki.example.com'], '*': ['news.example.com'], devs: 'viewer' };
+  const node = await startNode({
+    COVEY_LOGIN_ROLES: JSON.stringify(roles),
+    COVEY_LOGIN_SCOPES: 'openid profile email groups',
+  });
+  const profile = { email: 'ben@example.com', email_verified: true, name: 'Ben\r\nMüller' };
+  company.claims.set('ben', profile);
+  onTestFinished(() => void company.claims.delete('ben'));
+  const { token } = (await node.signIn('ben')).reply;
+  const sites = ['news.example.com', 'wiki.example.com'];
+  expect(await whoAmI(node, token)).toMatchObject({ role: 'site-user', sites, email: profile.email });
+  expect(node.access.authenticateTokenId(readToken(token).id)).toMatchObject({
+    sites,
+    fullName: 'Ben Müller',
+  });
+  for (const path of ['Apps', 'live', 'InspectSource', 'upload-chunk', 'begin'])
+    expect(await node.ask(path, {}, token)).toMatchObject({ error: { code: 'denied' } });
+  expect(await whoAmI(node, (await node.signIn('anna')).reply.token)).toMatchObject({ role: 'viewer' });
+
+  company.claims.set('ben', { ...profile, email_verified: false });
+  expect(await whoAmI(node, (await node.signIn('ben')).reply.token)).toMatchObject({ email: '' });
+  // A user's own sites and address replace those from the provider.
+  const user = { role: 'site-user', sites: ['shop.example.com'], email: 'b@example.org' };
+  await kv.put('covey/users/ben', JSON.stringify(user));
+  await expect.poll(() => whoAmI(node, token)).toMatchObject(user);
+});
+
 test('a session expires and is deleted from Consul at the next sign-in', async () => {
   const node = await startNode({ COVEY_LOGIN_SESSION: '1500ms' });
   const { reply } = await node.signIn('zoe');

@@ -21,7 +21,14 @@ function cluster(...users: string[]) {
   const kv = fakeKv();
   for (const name of users) kv.write(`covey/users/${name}`, '{"role": "admin"}');
   const logger = createLogger({ level: 'silent' });
-  const deps = { kv, logger, memory: fakeMemory({}), members: async () => [], authority: () => pem };
+  const deps = {
+    kv,
+    logger,
+    memory: fakeMemory({}),
+    members: async () => [],
+    authority: () => pem,
+    listPeers: () => [],
+  };
   const sessions = createLoginSessions(deps);
   const bind = (subject: string, name: string, role?: StaffRole, issuer = ISSUER) =>
     sessions.bind({ account: { issuer, subject }, name, role, groups: [] }, signal);
@@ -113,7 +120,7 @@ test('a sign-in that overlaps a rebinding gets no session', async () => {
   const binding = await bind('1', 'bob');
   if (binding === undefined) throw new Error('bob was not bound');
   await rebind('bob', { subject: '2' });
-  const session = { name: 'bob', role: undefined, by: 'id', milliseconds: 1_000, binding };
+  const session = { name: 'bob', claims: {}, by: 'id', milliseconds: 1_000, binding };
   await expect(sessions.begin(session, signal)).rejects.toThrow(
     'The account binding of bob was changed during the sign-in.',
   );
@@ -155,4 +162,15 @@ test('blocking a user whose role comes from their groups does not make them an a
   await nameOf('1', 'Zoe', 'viewer');
   expect(await set({ name: 'zoe', role: 'admin', blocked: true })).toMatchObject({ role: 'viewer' });
   expect(await set({ name: 'lost', role: 'admin', blocked: true })).toMatchObject({ role: 'admin' });
+});
+
+test('blocking a site user from a group keeps their role and their sites', async () => {
+  const { sessions, set } = cluster();
+  const sites = ['wiki.example.com'];
+  const account = { issuer: ISSUER, subject: '1' };
+  await sessions.bind({ account, name: 'zoe', role: undefined, sites, groups: [] }, signal);
+  expect(await set({ name: 'zoe', role: 'admin', blocked: true })).toMatchObject({
+    role: 'site-user',
+    sites,
+  });
 });

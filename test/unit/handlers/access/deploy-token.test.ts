@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { authenticateCaller, parseAccessData } from '../../../../src/access/authenticate.ts';
 import { isInDeployScope } from '../../../../src/access/deploy-token.ts';
-import { readToken } from '../../../../src/access/token.ts';
+import { matchesTokenHash, readToken } from '../../../../src/access/token.ts';
 import { recordSchema } from '../../../../src/app/record.ts';
+import type { ReportedPeer } from '../../../../src/cluster/node-support.ts';
 import { deployScopeError } from '../../../../src/engine/operations/deploy-scope.ts';
 import { commonRequestFields } from '../../../../src/engine/operations/request.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
@@ -12,6 +13,7 @@ import { createWarning } from '../../../../src/lib/warnings.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
 import { createCaCertificate } from '../../../support/ca-certificate.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
+import { OLDER_PEER } from '../../../support/older-peer.ts';
 import { callAs, foreignApps, guardedCluster, limits, ownApp, records } from '../../../support/tenants.ts';
 
 const ca = await createCaCertificate();
@@ -31,14 +33,26 @@ const SITE = {
 const keys = { 'app/site': JSON.stringify(SITE) };
 
 /** Creates a token with the real handler, and returns functions that use it. */
-async function createToken(user: string, deployApp: string) {
+async function createToken(
+  user: string,
+  deployApp: string,
+  { allowHostAccess = false, peers = [] as ReportedPeer[] } = {},
+) {
   const kv = fakeKv();
   for (const [name, value] of Object.entries(users)) kv.write(`covey/users/${name}`, value);
   for (const [name, value] of Object.entries({ ...records, site: SITE }))
     kv.write(`app/${name}`, JSON.stringify(value));
-  const handler = makeTokenHandler({ kv, logger: createLogger({ level: 'silent' }), authority: () => ca });
+  const handler = makeTokenHandler({
+    kv,
+    logger: createLogger({ level: 'silent' }),
+    authority: () => ca,
+    listPeers: () => peers,
+  });
   const caller = { name: 'root', role: 'admin' } as const;
-  const { text = '', notices } = await handler({ user, note: '', seconds: 0, deployApp }, { signal, caller });
+  const { text = '', notices } = await handler(
+    { user, note: '', seconds: 0, deployApp, allowHostAccess },
+    { signal, caller },
+  );
   const { id } = readToken(text);
   const stored = (await kv.get(`covey/tokens/${id}`))?.value ?? '';
   const access = parseAccessData({ users, tokens: { [id]: stored } });
@@ -174,6 +188,38 @@ test.each([
   ],
 ])('whether the scope includes %s', (_, name, record, expected) => {
   expect(isInDeployScope({ app: 'shop', appCreatedAt: 1, since: 10 }, { name, record })).toBe(expected);
+});
+
+describe('the right to add access to the node', () => {
+  const scopeOf = ({ access, text }: typeof token) =>
+    authenticateCaller(access, { token: text }, 0).deployScope;
+  /** A peer of 0.4.0 removes this prefix from the hash of every deploy token. */
+  const isValidOnOlderPeer = ({ stored, text }: typeof token) =>
+    matchesTokenHash(readToken(text).secret, JSON.parse(stored).hash.slice('deploy:'.length));
+
+  test('is missing by default, and an older peer rejects the token', () => {
+    expect(scopeOf(siteToken)).toMatchObject({ isRestricted: true });
+    expect(isValidOnOlderPeer(siteToken)).toBe(false);
+  });
+
+  test('is stored like a token of 0.4.0, which therefore keeps it', async () => {
+    const trusted = await createToken('root', 'site', { allowHostAccess: true, peers: [OLDER_PEER] });
+    expect(JSON.parse(trusted.stored).deploy).toEqual({ app: 'site', app_created_at: 0 });
+    expect(scopeOf(trusted)).not.toHaveProperty('isRestricted');
+    expect(isValidOnOlderPeer(trusted)).toBe(true);
+  });
+
+  test('is required while a node has an older version', async () => {
+    await expect(createToken('root', 'site', { peers: [OLDER_PEER] })).rejects.toThrow(
+      'newer version of covey on n2',
+    );
+  });
+
+  test('is rejected for a token that is not a deploy token', async () => {
+    await expect(createToken('root', '', { allowHostAccess: true })).rejects.toMatchObject({
+      code: 'invalid',
+    });
+  });
 });
 
 describe('the plan of a deploy token', () => {

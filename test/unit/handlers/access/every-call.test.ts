@@ -148,6 +148,16 @@ describe.each(calls)('%s', (call) => {
     expect(peer.called).toHaveLength(1);
   });
 
+  test('is allowed for a site user only if the sign-in needs it', async () => {
+    const users = { ben: '{"role": "site-user", "sites": ["wiki.example.com"]}' };
+    const peer = guardedCluster();
+    const result = callAs('ben', peer, call, request, parseAccessData({ users, tokens: {} }));
+    const isAllowed = ['WhoAmI', 'OpenSite'].includes(call);
+    if (isAllowed) await result;
+    else await expect(result).rejects.toMatchObject({ code: 'denied' });
+    expect(peer.called).toHaveLength(isAllowed ? 1 : 0);
+  });
+
   test('is denied for a blocked user and for an expired token', async () => {
     const { id, text, hash } = token;
     const past = '2020-01-01T00:00:00.000Z';

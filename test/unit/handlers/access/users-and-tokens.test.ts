@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { ReportedPeer } from '../../../../src/cluster/node-support.ts';
 import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/SetUserRequest.ts';
 import type { TenantDisk } from '../../../../src/generated/covey/v1/TenantDisk.ts';
 import {
@@ -18,12 +19,21 @@ import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { createCaCertificate } from '../../../support/ca-certificate.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
+import { OLDER_PEER } from '../../../support/older-peer.ts';
 import { limits, ownApp, records } from '../../../support/tenants.ts';
 
 const pem = await createCaCertificate();
 const call: CallContext = { signal: new AbortController().signal, caller: { name: 'alice', role: 'admin' } };
 
-function cluster({ ca = pem, tenants = [] }: { ca?: string; tenants?: TenantDisk[] } = {}) {
+function cluster({
+  ca = pem,
+  tenants = [],
+  peers = [],
+}: {
+  ca?: string;
+  tenants?: TenantDisk[];
+  peers?: ReportedPeer[];
+} = {}) {
   const kv = fakeKv();
   const cached = fakeMemory({
     nodes: [{ name: 'n1', tenants }, { name: 'n2' }],
@@ -37,7 +47,14 @@ function cluster({ ca = pem, tenants = [] }: { ca?: string; tenants?: TenantDisk
   const memory = { ...cached, nodes };
   const log: Record<string, unknown>[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line) => log.push(JSON.parse(line)) });
-  const deps = { kv, memory, logger, members: async () => [...memory.members()], authority: () => ca };
+  const deps = {
+    kv,
+    memory,
+    logger,
+    members: async () => [...memory.members()],
+    authority: () => ca,
+    listPeers: () => peers,
+  };
   return {
     kv,
     log,
@@ -225,5 +242,35 @@ describe('a token', () => {
     expect(await errorOf(plain.add('ci'))).toContain(
       'Cannot create a token: the peers have no TLS certificates.',
     );
+  });
+});
+
+describe('a site user', () => {
+  const ben = { name: 'ben', role: 'site-user', sites: ['wiki.example.com'] };
+
+  test('keeps their sites and address in a change that omits them, and loses the sites with the role', async () => {
+    const { set } = cluster();
+    const sites = ['https://Wiki.example.com/', '*.home.example/photos'];
+    const added = await set({ ...ben, sites, email: 'ben@example.com' });
+    const blocked = await set({ ...ben, sites: [], blocked: true, generation: added.generation });
+    expect(blocked).toMatchObject({ sites: ['wiki.example.com', sites[1]], email: 'ben@example.com' });
+    const viewer = await set({ name: 'ben', role: 'viewer', email: '', generation: blocked.generation });
+    expect([viewer.sites, viewer.email]).toEqual([undefined, undefined]);
+  });
+
+  test.each([
+    { sites: [] },
+    { sites: ['*'] },
+    { sites: ['wiki.example.com:8443'] },
+    { sites: ['wiki.example.com/a/../b'] },
+    { role: 'viewer' },
+    { email: 'ben@example.com, root@example.com' },
+    { email: 'ben@example.com\r\nRemote-User: root' },
+  ])('is rejected with %j', async (fields) => {
+    await expect(cluster().set({ ...ben, ...fields })).rejects.toMatchObject({ code: 'invalid' });
+  });
+
+  test('cannot be added while a node has an older version', async () => {
+    await expect(cluster({ peers: [OLDER_PEER] }).set(ben)).rejects.toThrow('newer version of covey on n2');
   });
 });

@@ -19,7 +19,7 @@ test.each(
     baseDomain: ['example.com/apps', 'example.com=web', 'apps', 'a b.example.com'],
     'edge.trusted': ['0.0.0.0/0', 'a.test'],
     'login.issuer': ['http://id.test'],
-    'login.roles': ['{ a: tenant }', '{'],
+    'login.roles': ['{ a: tenant }', '{', '{ a: site-user }', '{ a: [] }', '{ a: ["*"] }'],
     'login.secret': ['hunter2\nx', 'hunter2'.repeat(5_000)],
     'login.sites': [','],
     'registry.r.test': ['hunter2', 'anna:'],

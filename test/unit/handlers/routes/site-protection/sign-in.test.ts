@@ -15,9 +15,10 @@ const tenant = (name: string) => ({ role: 'tenant', tenant: { name, limits: NO_L
 
 /** Returns a tenant's app that requires the sign-in. Each token and its ID equal its user's name. */
 function createSite() {
-  const users = new Map<string, Pick<AuthenticatedCaller, 'role' | 'tenant' | 'deployScope'>>([
+  const users = new Map<string, Pick<AuthenticatedCaller, 'role' | 'tenant' | 'deployScope' | 'sites'>>([
     ...(['admin', 'operator', 'viewer', 'monitor'] as const).map((role) => [role, { role }] as const),
     ['owner', tenant('owner')],
+    ['member', { role: 'site-user', sites: ['shop.com', '*.shop.com/wiki'] }],
     ['rival', tenant('rival')],
     ['ci', { role: 'admin', deployScope: { app: 'shop', appCreatedAt: 0, since: 0 } }],
   ]);
@@ -56,9 +57,9 @@ function createSite() {
     const { status, headers: { location = '', 'set-cookie': cookie = '' } = {} } = await check(request);
     return { status, location, cookie: cookie.replace(/;.*/, '') };
   };
-  const openSite = async (ticket: string, user: string) => {
+  const openSite = async (ticket: string, user: string, app = 'shop') => {
     const call = { caller: authenticate(user), signal: new AbortController().signal };
-    return (await openSiteHandler({ kv }, loadSigner)({ app: 'shop', ticket }, call)).url ?? '';
+    return (await openSiteHandler({ kv }, loadSigner)({ app, ticket }, call)).url ?? '';
   };
   /** Follows the redirect to the web UI, and returns the URL and the cookie for the way back. */
   const signInAtWebUi = async (url: string, user: string) => {
@@ -82,6 +83,42 @@ test.each([
   ['unknown', 401],
 ])('the token of the user %s gets the status %i', async (user, status) => {
   expect(await createSite().visit('https://shop.com/', withToken(user))).toMatchObject({ status });
+});
+
+test.each([
+  ['https://shop.com/admin', 205],
+  ['https://a.shop.com/wiki', 205],
+  ['https://a.shop.com/wiki/page?to=/../x', 205],
+  ['https://a.shop.com/', 401],
+  ['https://a.shop.com/wikileaks', 401],
+  ['https://a.shop.com/wiki/../admin', 401],
+  ['https://a.shop.com/wiki/%2e%2e/admin', 401],
+  ['https://a.shop.com/wiki/..;/admin', 401],
+  ['https://a.b.shop.com/wiki', 401],
+  ['https://myshop.com/', 401],
+])('a site user gets %s with the status %i', async (url, status) => {
+  expect(await createSite().visit(url, withToken('member'))).toMatchObject({ status });
+});
+
+test("a site user's session is valid only for their current sites", async () => {
+  const { visit, signInAtWebUi, users } = createSite();
+  const { url, cookie: state } = await signInAtWebUi('https://a.shop.com/wiki', 'member');
+  const { cookie } = await visit(url, { cookie: state });
+  expect(await visit('https://a.shop.com/wiki/page', { cookie })).toMatchObject({ status: 204 });
+  expect(await visit('https://a.shop.com/admin', { cookie })).toMatchObject({ status: 401 });
+  users.set('member', { role: 'site-user', sites: ['shop.com'] });
+  expect(await visit('https://a.shop.com/wiki/page', { cookie })).toMatchObject({ status: 401 });
+});
+
+test('a site user gets no grant for another site, and cannot find out whether an app exists', async () => {
+  const { signInAtWebUi, openSite } = createSite();
+  await expect(signInAtWebUi('https://a.shop.com/', 'member')).rejects.toThrow(
+    'member may not open a.shop.com/.',
+  );
+  for (const app of ['shop', 'missing'])
+    await expect(openSite('x', 'member', app)).rejects.toThrow(
+      `a site of ${app} is not valid or has expired`,
+    );
 });
 
 test('a token is neither requested nor accepted over plain HTTP', async () => {
