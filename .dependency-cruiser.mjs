@@ -118,6 +118,8 @@ const browserSafe = [
   'lib/output-block',
   'lib/shell-quote',
   'lib/site-hosts',
+  'render/protection',
+  'render/wildcards',
 ].map((name) => `^src/${name}[.]ts$`);
 
 const importsDownwards = (name, from, allowed) => ({

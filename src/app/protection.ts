@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
-import { coversHost, EVERY_SITE, splitProtectedSite } from '../render/protection.ts';
+import { coversHost, EVERY_SITE, findProtectionRule, splitProtectedSite } from '../render/protection.ts';
+
+export { findProtectionRule, rulesForHost } from '../render/protection.ts';
 
 /** Makes some of an app's sites private. The record field `protection` is a list of these rules. */
 export const protectionRuleSchema = z.looseObject({
@@ -11,18 +13,78 @@ export const protectionRuleSchema = z.looseObject({
   id: z.string(),
   /** The scrypt hash of the site's password. If absent, the site requires covey's sign-in. */
   password_hash: z.string().optional(),
+  /** The clients that need no credentials: addresses, networks and names of address lists. */
+  from: z.array(z.string()).optional(),
 });
 
 export type ProtectionRule = z.output<typeof protectionRuleSchema>;
 
-/** Describes a record's rules for the API, without their hashes. */
-export function describeProtection(
-  rules: readonly ProtectionRule[] | null | undefined,
-): { site: string; method: string }[] {
-  return (rules ?? []).map(({ site, password_hash: hash }) => ({
-    site,
-    method: hash === undefined ? 'sign-in' : 'password',
-  }));
+/**
+ * The `password_hash` of a rule that admits only the clients in `from`. No password matches it, so a
+ * peer of 0.4.0, which ignores `from`, admits no client instead of every user who can sign in.
+ */
+export const NO_PASSWORD = '!';
+
+export const isAddressOnly = ({ password_hash: hash }: ProtectionRule): boolean => hash === NO_PASSWORD;
+
+/** Admits only some clients to a port of the app. The record field `port_protection` is a list of these rules. */
+export const portRuleSchema = z.looseObject({ port: z.int(), from: z.array(z.string()) });
+
+export type PortProtectionRule = z.output<typeof portRuleSchema>;
+
+/** The fields of a record that restrict its clients. */
+export interface AppProtection {
+  protection?: readonly ProtectionRule[] | null | undefined;
+  port_protection?: readonly PortProtectionRule[] | null | undefined;
+}
+
+/** Describes a record's rules for the API, without their hashes. The rules for sites come first. */
+export function describeProtection({
+  protection,
+  port_protection: portRules,
+}: AppProtection): { site: string; method: string; from?: string[]; port?: number }[] {
+  const methodOf = (rule: ProtectionRule) =>
+    isAddressOnly(rule) ? 'addresses' : rule.password_hash === undefined ? 'sign-in' : 'password';
+  return [
+    ...(protection ?? []).map((rule) => ({
+      site: rule.site,
+      method: methodOf(rule),
+      ...(rule.from && { from: rule.from }),
+    })),
+    ...(portRules ?? []).map(({ port, from }) => ({ site: '', method: 'addresses', from, port })),
+  ];
+}
+
+/** Returns the entries of `from` in all of an app's rules. */
+export const clientAddressesOf = ({ protection, port_protection: portRules }: AppProtection): string[] => [
+  ...new Set([...(protection ?? []), ...(portRules ?? [])].flatMap(({ from = [] }) => from)),
+];
+
+/**
+ * Returns the port if user input names one instead of a site.
+ * @throws CoveyError `invalid` for a number that is not a port
+ */
+export function parseProtectedPort(text: string): number | undefined {
+  const [, digits] = /^(\d+)(?:\/tcp)?$/.exec(text) ?? [];
+  if (digits === undefined && !/^\d+(?:-\d+)?(?:\/(?:tcp|udp))?$/.test(text)) return undefined;
+  const port = Number(digits);
+  if (port >= 1 && port <= 65_535) return port;
+  throw new CoveyError('invalid', `${JSON.stringify(text)} is not a single TCP port.`, {
+    hint: 'Use one port from 1 to 65535. covey cannot protect UDP ports.',
+  });
+}
+
+/** Checks the values of `--protect` against those of `--protect-from`. Errors: `invalid`. */
+export function assertProtectFlagsComplete(protect: readonly string[], from: readonly string[]): void {
+  if (protect.length === 0 && from.length > 0)
+    throw new CoveyError('invalid', '`--protect-from` needs a site or a port to protect.', {
+      hint: "Add `--protect '*'` for all sites, `--protect HOST` or `--protect PORT`.",
+    });
+  const [port] = protect.flatMap((entry) => parseProtectedPort(entry) ?? []);
+  if (port !== undefined && from.length === 0)
+    throw new CoveyError('invalid', `Port ${port} cannot require the sign-in.`, {
+      hint: 'Add `--protect-from ADDRESS`, which admits clients by their address.',
+    });
 }
 
 const SITE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)(?::\d+)?((?:\/[\w~-][\w.~-]*|\/\.[\w-]+)*)\/?\*?$/;
@@ -68,46 +130,4 @@ export function withoutProtectedSite(
   throw new CoveyError('refused', `Cannot make only ${site} public, because ${scope} protected.`, {
     hint: `Protect each private site with \`covey domain protect ${app} HOST\`, then remove the wider protection with \`covey domain unprotect ${app} ${shellQuote(wider.site)}\`.`,
   });
-}
-
-/**
- * Returns the most specific rule for a request, or undefined if the request is public. Returns
- * `ambiguous` if the app could read the path as a protected one although it is spelled differently.
- * @param host in lower case, without a port
- * @param rawPath as the client sent it, without the query
- */
-export function findProtectionRule<Rule extends { site: string }>(
-  rules: readonly Rule[],
-  host: string,
-  rawPath: string,
-): Rule | 'ambiguous' | undefined {
-  const candidates = rulesForHost(rules, host).map((rule) => ({ rule, ...splitProtectedSite(rule.site) }));
-  const path = lenientPath(rawPath);
-  const hasDotSegment = /\/\.\.?(?:\/|$)/.test(path);
-  const mentions = (prefix: string) => prefix !== '' && path.includes(prefix.split('/')[1] ?? '');
-  if (hasDotSegment && candidates.some((each) => mentions(each.path))) return 'ambiguous';
-  const hostRank = (name: string) => (name === host ? 2 : name === EVERY_SITE ? 0 : 1);
-  return candidates
-    .filter((each) => path.startsWith(each.path))
-    .toSorted((a, b) => b.path.length - a.path.length || hostRank(b.host) - hostRank(a.host))[0]?.rule;
-}
-
-/** Returns the rules that protect the host or some of its paths. */
-export function rulesForHost<Rule extends { site: string }>(rules: readonly Rule[], host: string): Rule[] {
-  return rules.filter(({ site }) => site === EVERY_SITE || coversHost(splitProtectedSite(site).host, host));
-}
-
-/** How often `lenientPath` decodes a path. Each server behind Caddy may decode it once more. */
-const MAX_DECODINGS = 4;
-
-/** Reads a path as the most lenient server would: decoded, in lower case and without parameters. */
-function lenientPath(rawPath: string): string {
-  let path = rawPath;
-  for (let round = 0; round < MAX_DECODINGS; round++)
-    path = path.replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
-  return `/${path}`
-    .toLowerCase()
-    .replaceAll('\\', '/')
-    .replace(/;[^/]*/g, '')
-    .replace(/\/+/g, '/');
 }

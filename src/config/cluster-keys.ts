@@ -16,15 +16,18 @@ export const CLUSTER_SETTING_KEYS: readonly string[] = [
   ...['allowUnverifiedEmail', 'groups', 'roles', 'session', 'ca'].map((name) => `login.${name}`),
 ];
 
-/** Matches `catalog.NAME`, `webhooks.NAME` and `registry.HOST[:PORT]`. */
+/** Matches `addresses.NAME`, `catalog.NAME`, `webhooks.NAME` and `registry.HOST[:PORT]`. */
 const NAMED_KEY =
-  /^((catalog|webhooks)\.[a-z\d][a-z\d-]{0,39}|registry\.[a-z\d][a-z\d.-]{0,252}(:[1-9]\d{0,4})?)$/;
+  /^(addresses\.[a-z][a-z\d-]{0,39}|(catalog|webhooks)\.[a-z\d][a-z\d-]{0,39}|registry\.[a-z\d][a-z\d.-]{0,252}(:[1-9]\d{0,4})?)$/;
 
 /** Splits a key at its first dot. */
 export function splitSettingKey(key: string): { group: string; name: string } {
   const [group = '', ...rest] = key.split('.');
   return { group, name: rest.join('.') };
 }
+
+/** Returns the name of the address list that a key stores, or undefined for any other key. */
+export const addressListNameOf = (key: string): string | undefined => /^addresses\.(.+)$/.exec(key)?.[1];
 
 /** Whether a setting is stored encrypted and never shown. The URL of a webhook often has a token. */
 export const isSecretSetting = (key: string): boolean =>
@@ -46,6 +49,6 @@ export function parseSettingKey(key: string): string {
   // Any other text may be a secret that was typed in the wrong place.
   const subject = /^[a-z]{1,12}\.[A-Za-z.]{1,30}$/.test(key) ? `\`${key}\`` : 'The key';
   throw new CoveyError('invalid', `${subject} is not a cluster setting.`, {
-    hint: `Use ${CLUSTER_SETTING_KEYS.join(', ')}, catalog.NAME, registry.HOST or webhooks.NAME. NAME has up to 40 lower-case letters, digits and "-". Other settings belong in /etc/covey/covey.yml.`,
+    hint: `Use ${CLUSTER_SETTING_KEYS.join(', ')}, addresses.NAME, catalog.NAME, registry.HOST or webhooks.NAME. NAME has up to 40 lower-case letters, digits and "-", and that of an address list starts with a letter. Other settings belong in /etc/covey/covey.yml.`,
   });
 }

@@ -7,13 +7,17 @@ export type LiveSettingGroup = 'acme' | 'edge' | 'login' | 'webhooks';
  * The groups of settings that `covey cluster config` changes while the peer runs, with this node's overrides.
  * The same groups of `Config` contain only the node's own values.
  */
-export type LiveSettings = { readonly [Group in LiveSettingGroup]: Watched<Config[Group]> };
+export type LiveSettings = { readonly [Group in LiveSettingGroup]: Watched<Config[Group]> } & {
+  /** The networks of each `addresses.NAME`, by name. A node cannot override them. */
+  readonly addressLists: Watched<ReadonlyMap<string, readonly string[]>>;
+};
 
 export const createLiveSettings = (config: Pick<Config, LiveSettingGroup>): LiveSettings => ({
   acme: createWatched(config.acme),
   edge: createWatched(config.edge),
   login: createWatched(config.login),
   webhooks: createWatched(config.webhooks),
+  addressLists: createWatched<ReadonlyMap<string, readonly string[]>>(new Map()),
 });
 
 /** The directory next to those of the apps' secrets. No compose project can have this name. */

@@ -29,6 +29,7 @@ const LASTING_REASONS: ReadonlySet<string> = new Set<WarningReason>([
   'slow-stop',
   'protection-bypassed',
   'protection-without-tls',
+  'protection-scope',
 ]);
 
 /** The effects of these warnings occur when the app changes its node, so each move repeats them. */

@@ -139,6 +139,8 @@ export const WARNING_REASONS = {
     'link-interrupted',
     'protection-bypassed',
     'protection-without-tls',
+    'protection-scope',
+    'address-list-missing',
     'maintenance-stays-on',
     'drill-load',
     'drill-request-failed',

@@ -31,6 +31,9 @@ export const CONSUL_ROLE_CAPABILITY = 'consul-role';
 /** The peer stores single files in volumes, and finds the writes to release directories. */
 export const DATA_FILES_CAPABILITY = 'data-files';
 
+/** The peer admits the clients of sites and ports by their address. */
+export const ADDRESS_RULES_CAPABILITY = 'address-rules';
+
 /** The peer inspects and converts the data of databases. */
 export const DATABASES_CAPABILITY = 'databases';
 

@@ -23,7 +23,7 @@ import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from 
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
 import { haproxyLinksTo } from './links.ts';
-import { withProtectionOf } from './protection.ts';
+import { withPortRulesOf, withProtectionOf } from './protection.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
 import { addSharedHosts } from './shared-hosts.ts';
@@ -229,7 +229,10 @@ function cutoverFields(app: HaproxyApp, cutover: CutoverState): Partial<HaproxyA
 
 export function buildHaproxyApp(name: string, record: AppRecord, maintenance: boolean): HaproxyApp {
   const { master, ip, domains, haproxy } = record;
-  const app = { name, master, ip, domains, maintenance, haproxy: readHaproxy(haproxy) };
+  const app = withPortRulesOf(
+    { name, master, ip, domains, maintenance, haproxy: readHaproxy(haproxy) },
+    record,
+  );
   // In maintenance, only the master responds.
   const balance = maintenance || isBalancingSuspended(record) ? undefined : haproxyBalance(record);
   return balance === undefined ? app : { ...app, balance };

@@ -35,7 +35,7 @@ import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import { createDomainMapRenderer, type RenderedDomains } from './domain-maps.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
-import { withCurrentProtection } from './protection.ts';
+import { withCurrentPortRules, withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import {
   assertNoPartConflicts,
@@ -105,7 +105,7 @@ export interface Applier {
 }
 
 type ChangeableProxySettings = Required<Pick<CaddySettings, 'acme'>> &
-  Pick<HaproxySettings, 'trusted' | 'proxyProtocol'>;
+  Pick<HaproxySettings, 'trusted' | 'proxyProtocol' | 'addressLists'>;
 
 interface HaproxyTarget extends ProxyTarget<HaproxyConfigPart> {
   domainMap(parts: ReadonlyMap<string, HaproxyConfigPart>): RenderedDomains;
@@ -150,7 +150,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     if (changedSettings === undefined) return;
     const { acme, ...edge } = changedSettings;
     changedSettings = undefined;
-    settings = { ...settings, acme };
+    settings = { ...settings, acme, addressLists: edge.addressLists };
     recreateRenderers(edge);
     // The trusted proxies are not in the Caddyfile, so the same text must be loaded again.
     loaded = undefined;
@@ -263,7 +263,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         caddy: partsOrLastGood(parts.caddy, withCurrentProtection(last.caddy, view)),
         haproxy: partsOrLastGood(
           new Map<string, PartOrError<HaproxyConfigPart>>([...parts.haproxy, ...swarm.parts]),
-          swarm.good,
+          withCurrentPortRules(swarm.good, view),
         ),
         hosts: last.hosts,
       };
@@ -340,7 +340,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       // must still be forwarded.
       const diverted = divertedApps(good.haproxy);
       if (diverted.some(({ name }) => sites.has(name) && !good?.caddy.has(name))) await caddy.idle();
-      const lastRoutes = fallbackRoutes(parts.haproxy, good.haproxy, view.holds);
+      const lastRoutes = fallbackRoutes(parts.haproxy, withCurrentPortRules(good.haproxy, view), view.holds);
       const { desired, swarm } = await combineWithSwarm(view, parts.haproxy, lastRoutes, forHaproxy);
       await diversions?.set(interimDiversions(node, good.haproxy, desired), changedSites(sites, good.caddy));
       const haproxyResult = await applyWithQuarantine(desired, swarm.good, isDeepStrictEqual, forHaproxy);

@@ -61,6 +61,9 @@ const storedSchema = z.object({
       exactHosts: hosts.optional(),
       stoppedSites: z.array(z.int()).optional(),
       protectedSites: z.array(z.string()).optional(),
+      addressRules: z
+        .array(z.object({ site: z.string(), from: z.array(z.string()), isAddressOnly: z.boolean() }))
+        .optional(),
       durable: durableSchema.optional(),
     }),
   ),
@@ -82,6 +85,7 @@ const storedSchema = z.object({
       ports: z.enum(['closed', 'open']).optional(),
       links: z.array(z.object({ id: z.string(), port: z.int() })).optional(),
       replicas: z.record(z.string(), z.int()).optional(),
+      portRules: z.array(z.object({ port: z.int(), from: z.array(z.string()) })).optional(),
       longer: z.number().optional(),
       spread: z
         .object({

@@ -1,16 +1,46 @@
 import { isDeepStrictEqual } from 'node:util';
 import { durableOf } from '../app/durable.ts';
+import { isAddressOnly } from '../app/protection.ts';
 import type { AppRecord } from '../app/record.ts';
 import { createAppFilter } from '../cluster/app-queries.ts';
 import { type ClusterView, recordOf } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
+import type { HaproxyApp } from '../render/haproxy/config.ts';
+import { type HaproxyConfigPart, isSwarmPart } from './swarm.ts';
 
 /** Returns the app for Caddy with the protected sites and the durable writes of its record. */
 export function withProtectionOf(app: CaddyApp, record: AppRecord): CaddyApp {
   const protectedSites = record.protection?.length ? record.protection.map(({ site }) => site) : undefined;
   const durable = durableOf(record);
-  const isUnchanged = isDeepStrictEqual([app.protectedSites, app.durable], [protectedSites, durable]);
-  return isUnchanged ? app : { ...app, protectedSites, durable };
+  const withAddresses = (record.protection ?? []).flatMap((rule) =>
+    rule.from ? [{ site: rule.site, from: rule.from, isAddressOnly: isAddressOnly(rule) }] : [],
+  );
+  const addressRules = withAddresses.length > 0 ? withAddresses : undefined;
+  const isUnchanged = isDeepStrictEqual(
+    [app.protectedSites, app.addressRules, app.durable],
+    [protectedSites, addressRules, durable],
+  );
+  return isUnchanged ? app : { ...app, protectedSites, addressRules, durable };
+}
+
+/** Returns the app for HAProxy with the protected ports of its record. */
+export function withPortRulesOf(app: HaproxyApp, { port_protection: rules }: AppRecord): HaproxyApp {
+  const portRules = rules?.length ? rules.map(({ port, from }) => ({ port, from })) : undefined;
+  return isDeepStrictEqual(app.portRules, portRules) ? app : { ...app, portRules };
+}
+
+/** Like `withCurrentProtection`, for HAProxy's parts. */
+export function withCurrentPortRules(
+  parts: ReadonlyMap<string, HaproxyConfigPart>,
+  view: ClusterView,
+): ReadonlyMap<string, HaproxyConfigPart> {
+  const changed = new Map<string, HaproxyConfigPart>();
+  for (const [name, part] of parts) {
+    const record = recordOf(view, name);
+    const current = record && !isSwarmPart(part) ? withPortRulesOf(part, record) : part;
+    if (current !== part) changed.set(name, current);
+  }
+  return changed.size === 0 ? parts : new Map([...parts, ...changed]);
 }
 
 /**

@@ -5,6 +5,7 @@ import { balanceSections } from '../render/haproxy/balance.ts';
 import { renderHaproxy, renderHaproxyApp, renderHaproxySwarm } from '../render/haproxy/config.ts';
 import { hostsOfDomains, renderDomainMap } from '../render/haproxy/domains.ts';
 import { formatHaproxySection } from '../render/haproxy/parts.ts';
+import { createPortAccess } from '../render/haproxy/port-access.ts';
 import type { HaproxySettings } from '../render/haproxy/settings.ts';
 import { type HaproxyConfigPart, isSwarmPart, splitHaproxyParts } from './swarm.ts';
 
@@ -56,11 +57,13 @@ export function renderProxyFilesOfApp(
 ): ProxyFiles {
   const haproxy = parts.haproxy.get(app);
   const caddy = parts.caddy.get(app);
+  const { apps } = splitHaproxyParts(parts.haproxy);
+  const withPortAccess = createPortAccess(apps, { node, members, settings: haproxySettings });
   const rendered =
     haproxy &&
     (isSwarmPart(haproxy)
       ? renderHaproxySwarm(haproxy, haproxySettings)
-      : renderHaproxyApp(haproxy, node, haproxySettings));
+      : withPortAccess(haproxy, renderHaproxyApp(haproxy, node, haproxySettings)));
   const rules = (['http', 'https'] as const).flatMap((scheme) => {
     const lines = rendered?.[`${scheme}Rules`] ?? [];
     return lines.length === 0 ? [] : [formatHaproxySection(`frontend ${scheme}-in`, lines)];

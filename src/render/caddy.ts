@@ -24,12 +24,13 @@ import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
 import { markStreams, POLL_DOT_VARIABLE, STREAM_DOT_VARIABLE } from './caddyfile/streams.ts';
 import { withoutV1UnreachableError } from './caddyfile/unreachable.ts';
+import { type AddressLists, resolveClientAddresses } from './client-addresses.ts';
 import { DURABLE_VARIABLE, type DurableRule, durableWritesSocket, encodeDurableGate } from './durable.ts';
 import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
 import { MAINTENANCE_TEXT } from './haproxy/outage.ts';
 import { relayHost, sharedHostName } from './haproxy/shared-hosts.ts';
-import { PROTECTED_SITES_VARIABLE } from './protection.ts';
+import { formatSiteMarkers, PROTECTED_SITES_VARIABLE, type SiteMarker } from './protection.ts';
 import { isWildcardHost } from './wildcards.ts';
 
 /** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
@@ -62,10 +63,20 @@ export interface CaddyApp {
   readonly checkedHosts?: readonly string[] | undefined;
   /** The hosts under this app's wildcards that belong to other apps. */
   readonly exactHosts?: readonly string[] | undefined;
-  /** The sites that require a password or covey's sign-in, each as `HOST[/PATH]` or `EVERY_SITE`. */
+  /** The sites that are not public, each as `HOST[/PATH]` or `EVERY_SITE`. */
   readonly protectedSites?: readonly string[] | undefined;
+  /** The protected sites that admit clients by their address. */
+  readonly addressRules?: readonly SiteAddressRule[] | undefined;
   /** Set if the responses to writing requests wait for the slave. */
   readonly durable?: DurableRule | undefined;
+}
+
+interface SiteAddressRule {
+  readonly site: string;
+  /** Addresses, networks and names of address lists. */
+  readonly from: readonly string[];
+  /** True if all other clients are rejected, instead of being asked for credentials. */
+  readonly isAddressOnly: boolean;
 }
 
 /** An address of an app on another node. */
@@ -120,6 +131,7 @@ export interface CaddySettings {
     readonly caRoot?: string;
   };
   readonly paths?: CaddyPaths;
+  readonly addressLists?: AddressLists | undefined;
 }
 
 export interface CaddyPaths {
@@ -300,7 +312,7 @@ function renderSite(
     const completed = withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca);
     const directives = [
       bind(paths[scheme], challengeHost(served)),
-      ...(isDown ? [] : appMarkers(app, paths)),
+      ...(isDown ? [] : appMarkers(app, paths, settings)),
       ...(app.hasSettings && !isDown ? accessLoggersMarker(completed) : []),
       ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
       ...(acceptsCertificate ? [directive(['vars', WILDCARD_CERTIFICATE_VARIABLE, first.host])] : []),
@@ -312,13 +324,26 @@ function renderSite(
 }
 
 /** Returns the variables at which the routes for request holding, protection and durable writes are inserted. */
-function appMarkers({ name, protectedSites, durable }: CaddyApp, { http }: CaddyPaths): Directive[] {
+function appMarkers(
+  { name, protectedSites, addressRules, durable }: CaddyApp,
+  { http }: CaddyPaths,
+  { addressLists }: CaddySettings,
+): Directive[] {
+  const markers = protectedSites?.map((site): SiteMarker => {
+    const rule = addressRules?.find((each) => each.site === site);
+    if (rule === undefined) return { site };
+    return {
+      site,
+      networks: resolveClientAddresses(rule.from, addressLists),
+      isAddressOnly: rule.isAddressOnly,
+    };
+  });
   const gate =
     durable &&
     encodeDurableGate({ ...durable, socket: durableWritesSocket(http.slice(0, http.lastIndexOf('/'))) });
   return [
     directive(['vars', HOLD_MARKER_VARIABLE, holdId(name)]),
-    ...(protectedSites ? [directive(['vars', PROTECTED_SITES_VARIABLE, protectedSites.join(' ')])] : []),
+    ...(markers ? [directive(['vars', PROTECTED_SITES_VARIABLE, formatSiteMarkers(markers)])] : []),
     ...(gate ? [directive(['vars', DURABLE_VARIABLE, gate])] : []),
   ];
 }

@@ -4,8 +4,8 @@ import { isUnderWildcard } from './wildcards.ts';
 export const EVERY_SITE = '*';
 
 /**
- * The Caddy variable in which each site of an app lists the app's protected sites, separated by
- * spaces. `proxy/caddy/protection.ts` adds the access check in front of all directives of the site.
+ * The Caddy variable in which each site of an app lists the app's protected sites
+ * (`formatSiteMarkers`). `proxy/caddy/protection.ts` adds the access check in front of all directives of the site.
  */
 export const PROTECTED_SITES_VARIABLE = 'covey_protected';
 
@@ -18,3 +18,70 @@ export function splitProtectedSite(site: string): { host: string; path: string }
 /** Whether `pattern` is the host itself or its wildcard. */
 export const coversHost = (pattern: string, host: string): boolean =>
   pattern === host || isUnderWildcard(host, pattern);
+
+/**
+ * Returns the most specific rule for a request, or undefined if the request is public. Returns
+ * `ambiguous` if the app could read the path as a protected one although it is spelled differently.
+ * @param host in lower case, without a port
+ * @param rawPath as the client sent it, without the query
+ */
+export function findProtectionRule<Rule extends { site: string }>(
+  rules: readonly Rule[],
+  host: string,
+  rawPath: string,
+): Rule | 'ambiguous' | undefined {
+  const candidates = rulesForHost(rules, host).map((rule) => ({ rule, ...splitProtectedSite(rule.site) }));
+  const path = lenientPath(rawPath);
+  const hasDotSegment = /\/\.\.?(?:\/|$)/.test(path);
+  const mentions = (prefix: string) => prefix !== '' && path.includes(prefix.split('/')[1] ?? '');
+  if (hasDotSegment && candidates.some((each) => mentions(each.path))) return 'ambiguous';
+  const hostRank = (name: string) => (name === host ? 2 : name === EVERY_SITE ? 0 : 1);
+  return candidates
+    .filter((each) => path.startsWith(each.path))
+    .toSorted((a, b) => b.path.length - a.path.length || hostRank(b.host) - hostRank(a.host))[0]?.rule;
+}
+
+/** Returns the rules that protect the host or some of its paths. */
+export function rulesForHost<Rule extends { site: string }>(rules: readonly Rule[], host: string): Rule[] {
+  return rules.filter(({ site }) => site === EVERY_SITE || coversHost(splitProtectedSite(site).host, host));
+}
+
+/** How often `lenientPath` decodes a path. Each server behind Caddy may decode it once more. */
+const MAX_DECODINGS = 4;
+
+/** Reads a path as the most lenient server would: decoded, in lower case and without parameters. */
+function lenientPath(rawPath: string): string {
+  let path = rawPath;
+  for (let round = 0; round < MAX_DECODINGS; round++)
+    path = path.replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
+  return `/${path}`
+    .toLowerCase()
+    .replaceAll('\\', '/')
+    .replace(/;[^/]*/g, '')
+    .replace(/\/+/g, '/');
+}
+
+/** A protected site as Caddy needs it. */
+export interface SiteMarker {
+  readonly site: string;
+  /** The clients that are admitted by their address. Absent if the rule has no addresses. */
+  readonly networks?: readonly string[];
+  /** True if all other clients are rejected, instead of being asked for credentials. */
+  readonly isAddressOnly?: boolean;
+}
+
+/** Returns the value of `PROTECTED_SITES_VARIABLE`. An entry is `SITE`, `SITE|only|NETWORKS` or `SITE|also|NETWORKS`. */
+export const formatSiteMarkers = (markers: readonly SiteMarker[]): string =>
+  markers
+    .map(({ site, networks, isAddressOnly }) =>
+      networks ? [site, isAddressOnly ? 'only' : 'also', networks.join()].join('|') : site,
+    )
+    .join(' ');
+
+/** The inverse of `formatSiteMarkers`. */
+export const parseSiteMarkers = (text: string): SiteMarker[] =>
+  text.split(' ').map((entry) => {
+    const [site = '', kind, networks] = entry.split('|');
+    if (networks === undefined) return { site };
+    return { site, networks: networks.split(',').filter(Boolean), isAddressOnly: kind === 'only' };
+  });

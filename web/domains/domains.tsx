@@ -14,6 +14,7 @@ import { Section } from '../ui/layout.tsx';
 import { Menu } from '../ui/menu.tsx';
 import { Empty } from '../ui/states.tsx';
 import { Table } from '../ui/table.tsx';
+import { describeAccess, rulesOfSite } from './access.ts';
 import type { DomainRow } from './addresses.ts';
 import { domainRowsOf } from './addresses.ts';
 import { CertificateProblem, CertificateState } from './certificates.tsx';
@@ -33,6 +34,19 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
   const certificateOf = (row: DomainRow) => (
     <CertificateState certificate={certificates.find(({ host }) => host === row.host)} />
   );
+  const accessOf = ({ site, host }: DomainRow) => {
+    const { rule, narrower } = rulesOfSite(app.protections, site);
+    return (
+      <div>
+        {describeAccess(rule)}
+        {narrower.map((each) => (
+          <small key={each.site}>
+            {t('{}: {}', each.site.replace(`${host}/`, '/'), describeAccess(each))}
+          </small>
+        ))}
+      </div>
+    );
+  };
   const actionsOf = (row: DomainRow) => (
     <Menu
       isSmall
@@ -81,7 +95,16 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
         rows={domainRowsOf(app.urls, settings)}
         keyOf={({ address }) => address}
         columns={[
-          { title: t('Address'), cell: (row) => <AddressCell row={row}>{certificateOf(row)}</AddressCell> },
+          {
+            title: t('Address'),
+            cell: (row) => (
+              <AddressCell row={row}>
+                {certificateOf(row)}
+                {accessOf(row)}
+              </AddressCell>
+            ),
+          },
+          { title: t('Open to'), from: 'medium', cell: accessOf },
           { title: t('DNS'), from: 'medium', cell: ({ dns }) => <DnsBadge dns={dns} /> },
           { title: t('Certificate'), from: 'medium', cell: certificateOf },
           { title: t('Actions'), kind: 'actions', cell: actionsOf },
@@ -102,7 +125,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
   );
 }
 
-/** @param children the state of the certificate, for a table that is too narrow for its column */
+/** @param children the state of the certificate and the access, for a table that is too narrow for their columns */
 const AddressCell = ({ row, children }: { row: DomainRow; children: ComponentChildren }) => (
   <>
     {row.address.includes('*') ? (

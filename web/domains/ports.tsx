@@ -1,8 +1,10 @@
+import { Lock, LockOpen } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { PlanReply__Output as PlanReply } from '../../src/generated/covey/v1/PlanReply.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../src/generated/covey/v1/SettingsReply.ts';
+import type { SummaryPort__Output as SummaryPort } from '../../src/generated/covey/v1/SummaryPort.ts';
 import { callApi } from '../api.ts';
 import { codeSourceOf } from '../app/source.ts';
 import type { AppDialogProps } from '../app-settings/dialog-slot.tsx';
@@ -16,11 +18,14 @@ import { useFetchedOnce } from '../state.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';
 import { Card } from '../ui/layout.tsx';
+import { describeAccess, rulesOfPorts } from './access.ts';
 import { describePortReach, isClosablePort, portLabelOf } from './port-text.ts';
+import { ProtectPortDialog, UnprotectPortDialog } from './protection.tsx';
 
 /** Lists the ports in the app's record. Only a plan has the others, and a plan locks the app. */
 export function PortsCard({ app, settings }: { app: App; settings: SettingsReply }) {
-  const canChange = useUi().canAct && settings.hasSettings;
+  const { canAct } = useUi();
+  const canChange = canAct && settings.hasSettings;
   const [dialog, open] = useDialogSlot();
   const [inspected, setInspected] = useState<string>();
   const isInspected = inspected === app.deployId;
@@ -40,6 +45,27 @@ export function PortsCard({ app, settings }: { app: App; settings: SettingsReply
         {changeTitleOf(change, port)}
       </Button>
     );
+  const protectionButtons = (port: number) =>
+    canAct && (
+      <>
+        <Button
+          isSmall
+          variant="quiet"
+          icon={Lock}
+          label={t('Protect port {}', port)}
+          onClick={() => open(ProtectPortDialog, { app, port })}
+        />
+        {app.protections.some((rule) => rule.port === port) && (
+          <Button
+            isSmall
+            variant="quiet"
+            icon={LockOpen}
+            label={t('Remove the protection of {}', port)}
+            onClick={() => open(UnprotectPortDialog, { app, port })}
+          />
+        )}
+      </>
+    );
   return (
     <Card
       title={t('Published ports')}
@@ -53,7 +79,8 @@ export function PortsCard({ app, settings }: { app: App; settings: SettingsReply
       }
     >
       {ports.map((port) => (
-        <PortRow key={portLabelOf(port)} title={portLabelOf(port)} state={describePortReach(port)}>
+        <PortRow key={portLabelOf(port)} title={portLabelOf(port)} state={describePort(app, port)}>
+          {isForwarded(port) && isClosablePort(port) && protectionButtons(Number(port.published))}
           {isClosablePort(port) && button('unpublish', Number(port.published))}
         </PortRow>
       ))}
@@ -73,6 +100,20 @@ export function PortsCard({ app, settings }: { app: App; settings: SettingsReply
   );
 }
 
+const isForwarded = ({ reach, protocol }: SummaryPort): boolean =>
+  reach === 'every-node' && protocol === 'tcp';
+
+/** Returns where a port is open, and who can connect to it. */
+function describePort({ protections }: App, port: SummaryPort): string {
+  const reach = describePortReach(port);
+  if (port.reach !== 'every-node' && port.reach !== 'master') return reach;
+  const rules = isForwarded(port) ? rulesOfPorts(protections, port.published) : [];
+  const access = port.published.includes('-')
+    ? [describeAccess(undefined), ...rules.map((rule) => t('{}: {}', rule.port, describeAccess(rule)))]
+    : [describeAccess(rules[0])];
+  return [reach, ...access].join(' · ');
+}
+
 const PortRow = ({
   title,
   state,
@@ -88,7 +129,7 @@ const PortRow = ({
       <br />
       <small>{state}</small>
     </p>
-    {children}
+    <div class="row">{children}</div>
   </div>
 );
 

@@ -1,6 +1,7 @@
 import { Lock, Trash2 } from 'lucide';
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import type { SiteProtection__Output as SiteProtection } from '../../src/generated/covey/v1/SiteProtection.ts';
 import type { SITE_LOGIN_NAME } from '../../src/lib/site-login.ts';
 import { CopyableValue } from '../app-settings/copyable-value.tsx';
 import type { AppDialogProps } from '../app-settings/dialog-slot.tsx';
@@ -8,11 +9,11 @@ import { useDialogSlot } from '../app-settings/dialog-slot.tsx';
 import { useUi } from '../context.ts';
 import { t } from '../i18n.ts';
 import { OperationDialog } from '../operations/operation-dialog.tsx';
-import { Badge } from '../ui/badge.tsx';
 import { Button } from '../ui/button.tsx';
 import { RadioGroup, TextField } from '../ui/fields.tsx';
 import { Card } from '../ui/layout.tsx';
 import { randomSecret } from '../variables/values.ts';
+import { describeAccess, splitAddresses } from './access.ts';
 
 const LOGIN_NAME: typeof SITE_LOGIN_NAME = 'covey-login';
 export const ALL_SITES = '*';
@@ -22,6 +23,7 @@ const siteTitleOf = (site: string) => (site === ALL_SITES ? t('All sites') : sit
 export function ProtectionCard({ app }: { app: App }) {
   const { canAct } = useUi();
   const [dialog, open] = useDialogSlot();
+  const rules = app.protections.filter(({ port }) => !port);
   return (
     <Card
       title={t('Site protection')}
@@ -33,19 +35,22 @@ export function ProtectionCard({ app }: { app: App }) {
         )
       }
     >
-      {app.protections.length === 0 && <p class="muted">{t('Anyone can open the sites of this app.')}</p>}
-      {app.protections.map(({ site, method }) => (
-        <div key={site} class="row spread">
-          <span class="multiline">{siteTitleOf(site)}</span>
+      {rules.length === 0 && <p class="muted">{t('Anyone can open the sites of this app.')}</p>}
+      {rules.map((rule) => (
+        <div key={rule.site} class="row spread">
+          <p class="multiline">
+            {siteTitleOf(rule.site)}
+            <br />
+            <small>{describeAccess(rule)}</small>
+          </p>
           <div class="row">
-            <Badge tone="ok">{method === 'password' ? t('Password') : t('covey sign-in')}</Badge>
             {canAct && (
               <Button
                 isSmall
                 variant="quiet"
                 icon={Trash2}
-                label={t('Remove the protection of {}', siteTitleOf(site))}
-                onClick={() => open(UnprotectDialog, { app, site })}
+                label={t('Remove the protection of {}', siteTitleOf(rule.site))}
+                onClick={() => open(UnprotectDialog, { app, site: rule.site })}
               />
             )}
           </div>
@@ -76,26 +81,92 @@ const METHODS = [
   ['--sign-in', t('A covey sign-in, as a user who may read the app')],
   ['--password', t('A generated password')],
   ['--ask-password', t('A password that you choose')],
+  ['--from', t('One of the addresses below. All other clients are rejected.')],
 ] as const;
 
 type Method = (typeof METHODS)[number][0];
 
+/** The text of the field is the current addresses of the rule, until the user edits it. */
+function useAddresses(rule: SiteProtection | undefined) {
+  const [typed, onChange] = useState<string>();
+  const value = typed ?? rule?.from.join(', ') ?? '';
+  const from = splitAddresses(value);
+  const field = { value, onChange, label: t('Addresses'), example: '192.0.2.0/24, office' };
+  return { from, flags: from.flatMap((entry) => ['--from', entry]), field };
+}
+
+const ADDRESSES_HINT = t('IP addresses, networks or names of address lists, separated by commas.');
+
+/** A peer of 0.4.0 ignores the field `port`, so the request names the port in `site`. */
+export function ProtectPortDialog({ app, port, onClose }: AppDialogProps & { port: number }) {
+  const { from, flags, field } = useAddresses(app.protections.find((rule) => rule.port === port));
+  const call = {
+    method: 'Protect',
+    request: { app: app.name, site: `${port}`, access: 'addresses', from },
+    command: ['domain', 'protect', app.name, `${port}`, ...flags],
+  };
+  return (
+    <OperationDialog
+      title={t('Protect port {}', port)}
+      description={t(
+        'Every node rejects all other clients. Connections that are already open are not closed.',
+      )}
+      submitLabel={t('Protect')}
+      call={from.length > 0 ? call : undefined}
+      onClose={onClose}
+    >
+      <TextField {...field} hint={ADDRESSES_HINT} />
+    </OperationDialog>
+  );
+}
+
+export const UnprotectPortDialog = ({ app, port, onClose }: AppDialogProps & { port: number }) => (
+  <OperationDialog
+    title={t('Remove the protection')}
+    subject={`${port}/tcp`}
+    isDanger
+    description={t('Anyone can then connect to the port.')}
+    call={{
+      method: 'Protect',
+      request: { app: app.name, site: `${port}`, access: 'public' },
+      command: ['domain', 'unprotect', app.name, `${port}`],
+    }}
+    onClose={onClose}
+  />
+);
+
 export function ProtectDialog({
   app,
   site: initialSite,
-  method: initialMethod = '--sign-in',
+  method: initialMethod,
   onClose,
 }: AppDialogProps & { site: string; method?: Method }) {
   const [site, setSite] = useState(initialSite);
-  const [method, setMethod] = useState(initialMethod);
+  const current = app.protections.find((rule) => rule.site === (site || ALL_SITES));
+  const [method, setMethod] = useState(
+    initialMethod ?? (current?.method === 'addresses' ? '--from' : '--sign-in'),
+  );
   const [generated] = useState(randomSecret);
   const [typed, setTyped] = useState('');
-  const password = { '--sign-in': '', '--password': generated, '--ask-password': typed }[method];
-  const isComplete = method === '--sign-in' || (password.length >= 12 && password.length <= 256);
+  const { from, flags, field } = useAddresses(current);
+  const hasLogin = method !== '--from';
+  const password = { '--sign-in': '', '--from': '', '--password': generated, '--ask-password': typed }[
+    method
+  ];
+  const isLoginComplete = method === '--sign-in' || (password.length >= 12 && password.length <= 256);
+  const isComplete = hasLogin ? isLoginComplete : from.length > 0;
+  const access = hasLogin ? (password ? 'password' : 'sign-in') : 'addresses';
   const call = {
     method: 'Protect',
-    request: { app: app.name, site, access: password ? 'password' : 'sign-in', password },
-    command: ['domain', 'protect', app.name, ...(site ? [site] : []), method],
+    request: { app: app.name, site, access, password, from },
+    command: [
+      'domain',
+      'protect',
+      app.name,
+      ...(site ? [site] : []),
+      ...flags,
+      ...(hasLogin ? [method] : []),
+    ],
   };
   return (
     <OperationDialog
@@ -113,7 +184,11 @@ export function ProtectDialog({
         onChange={(text) => setSite(text.trim())}
       />
       <RadioGroup label={t('Clients need')} options={METHODS} value={method} onChange={setMethod} />
-      <CopyableValue label={t('User name')} value={LOGIN_NAME} />
+      <TextField
+        {...field}
+        hint={hasLogin ? `${t('Optional. These clients need no login.')} ${ADDRESSES_HINT}` : ADDRESSES_HINT}
+      />
+      {hasLogin && <CopyableValue label={t('User name')} value={LOGIN_NAME} />}
       {method === '--sign-in' && <p class="muted">{t('The password is the covey token of the user.')}</p>}
       {method === '--password' && <CopyableValue label={t('Password (shown only now)')} value={generated} />}
       {method === '--ask-password' && (

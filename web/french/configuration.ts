@@ -66,6 +66,30 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'Remove the protection': 'Retirer la protection',
   'Anyone can then open the site, unless another rule covers it.':
     'Tout le monde pourra ouvrir le site, sauf si une autre règle le couvre.',
+  Everyone: 'Tout le monde',
+  'Only {}': 'Seulement {}',
+  '{}, or {}': '{}, ou {}',
+  '{}: {}': '{} : {}',
+  'Open to': 'Ouvert à',
+  Addresses: 'Adresses',
+  'One of the addresses below. All other clients are rejected.':
+    'Une des adresses ci-dessous. Tous les autres clients sont refusés.',
+  'IP addresses, networks or names of address lists, separated by commas.':
+    'Adresses IP, réseaux ou noms de listes d’adresses, séparés par des virgules.',
+  'Optional. These clients need no login.': 'Facultatif. Ces clients n’ont pas à se connecter.',
+  'Protect port {}': 'Protéger le port {}',
+  'Every node rejects all other clients. Connections that are already open are not closed.':
+    'Chaque nœud refuse tous les autres clients. Les connexions déjà ouvertes ne sont pas fermées.',
+  'Anyone can then connect to the port.': 'Tout le monde pourra alors se connecter à ce port.',
+  'Address lists': 'Listes d’adresses',
+  'Add an address list': 'Ajouter une liste d’adresses',
+  'A list with this name exists.': 'Une liste porte déjà ce nom.',
+  'Use lower-case letters, digits and "-", and start with a letter.':
+    'Utilisez des minuscules, des chiffres et « - », et commencez par une lettre.',
+  'IP addresses and networks, separated by commas or line breaks.':
+    'Adresses IP et réseaux, séparés par des virgules ou des sauts de ligne.',
+  'A protected site or port can admit the clients of a list by its name.':
+    'Un site ou un port protégé peut admettre les clients d’une liste par son nom.',
   'Site protection': 'Protection des sites',
   'Protect a site': 'Protéger un site',
   'Anyone can open the sites of this app.': 'Tout le monde peut ouvrir les sites de cette application.',

@@ -138,9 +138,19 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
   },
 };
 
-/** Also describes registries, receivers and catalogs, which users name, and the settings of a newer peer. */
+export const ADDRESS_LIST_DESCRIPTION = {
+  description: t('IP addresses and networks, separated by commas or line breaks.'),
+  example: '192.0.2.0/24, 2001:db8::/32',
+  isMultiline: true,
+};
+
+/** Also describes registries, receivers, catalogs and address lists, which users name, and the settings of a newer peer. */
 export const describeSetting = (key: string): SettingDescription =>
-  SETTING_CATALOG[key] ?? { title: key.replace(/^(registry|webhooks|catalog)\./, ''), description: '' };
+  SETTING_CATALOG[key] ?? {
+    title: key.replace(/^(registry|webhooks|catalog|addresses)\./, ''),
+    description: '',
+    ...(key.startsWith('addresses.') && ADDRESS_LIST_DESCRIPTION),
+  };
 
 export const SETTING_GROUPS = {
   acme: t('Domains and certificates'),
@@ -148,6 +158,7 @@ export const SETTING_GROUPS = {
   registry: t('Registry logins'),
   catalog: t('Catalogs'),
   edge: t('Load balancers'),
+  addresses: t('Address lists'),
   login: t('Single sign-on'),
   webhooks: t('Notifications'),
   other: t('Other settings'),

@@ -7,10 +7,11 @@ import { Button } from '../ui/button.tsx';
 import { FilterField } from '../ui/fields.tsx';
 import { Card } from '../ui/layout.tsx';
 import { Empty } from '../ui/states.tsx';
+import { AddressListDialog } from './address-list-dialog.tsx';
 import { describeSetting, SETTING_GROUPS, settingGroupOf } from './catalog.ts';
 import { SettingList } from './list.tsx';
 import { RegistryDialog } from './registry-dialog.tsx';
-import type { SaveSettings, SettingsProps } from './store.ts';
+import type { SettingsProps } from './store.ts';
 import { listSettings } from './values.ts';
 
 function searchTextOf({ key, value }: ClusterSetting): string {
@@ -25,14 +26,15 @@ export function GeneralSettings({ initialFilter, ...store }: SettingsProps & { i
   const matches = listSettings(store.config).filter((setting) => searchTextOf(setting).includes(query));
   const cards = Object.entries(SETTING_GROUPS).flatMap(([group, title]) => {
     const settings = matches.filter(({ key }) => settingGroupOf(key) === group);
-    const canAdd = group === 'registry' && title.toLowerCase().includes(query);
+    const named = NAMED_GROUPS[group];
+    const canAdd = named !== undefined && title.toLowerCase().includes(query);
     if (settings.length === 0 && !canAdd) return [];
     return (
       <Card
         key={group}
         title={title}
-        description={settings.length === 0 && t('The cluster has no logins for private images.')}
-        actions={canAdd && <AddRegistry save={store.save} />}
+        description={settings.length === 0 && named?.emptyText}
+        actions={canAdd && <AddEntry group={named} {...store} />}
       >
         {settings.length > 0 && <SettingList settings={settings} {...store} />}
       </Card>
@@ -56,15 +58,35 @@ export function GeneralSettings({ initialFilter, ...store }: SettingsProps & { i
   );
 }
 
-function AddRegistry({ save }: { save: SaveSettings }) {
+interface NamedGroup {
+  title: string;
+  emptyText: string;
+  Dialog: typeof AddressListDialog;
+}
+
+/** The groups to which an admin adds entries on this page. */
+const NAMED_GROUPS: Readonly<Record<string, NamedGroup>> = {
+  registry: {
+    title: t('Add a registry'),
+    emptyText: t('The cluster has no logins for private images.'),
+    Dialog: RegistryDialog,
+  },
+  addresses: {
+    title: t('Add an address list'),
+    emptyText: t('A protected site or port can admit the clients of a list by its name.'),
+    Dialog: AddressListDialog,
+  },
+};
+
+function AddEntry({ group: { title, Dialog }, ...store }: SettingsProps & { group: NamedGroup }) {
   const [isOpen, setIsOpen] = useState(false);
   return (
     useUi().isAdmin && (
       <>
         <Button isSmall icon={Plus} onClick={() => setIsOpen(true)}>
-          {t('Add a registry')}
+          {title}
         </Button>
-        {isOpen && <RegistryDialog save={save} onClose={() => setIsOpen(false)} />}
+        {isOpen && <Dialog {...store} onClose={() => setIsOpen(false)} />}
       </>
     )
   );

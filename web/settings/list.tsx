@@ -82,13 +82,14 @@ function SettingActions(props: SettingsProps & { setting: ClusterSetting }) {
   const [dialog, setDialog] = useState<'edit' | 'unset'>();
   const onClose = () => setDialog(undefined);
   const NamedDialog = NAMED_DIALOGS[settingGroupOf(key)];
-  const [edit, unset] = NamedDialog ? [t('Replace'), t('Remove')] : [t('Edit'), t('Reset')];
+  const isNamed = NamedDialog !== undefined || settingGroupOf(key) === 'addresses';
+  const [edit, unset] = [NamedDialog ? t('Replace') : t('Edit'), isNamed ? t('Remove') : t('Reset')];
   return (
     <div class="row">
       {source === 'cluster' && (
         <Button
           isSmall
-          icon={NamedDialog ? Trash2 : RotateCcw}
+          icon={isNamed ? Trash2 : RotateCcw}
           label={`${unset} ${key}`}
           onClick={() => setDialog('unset')}
         />

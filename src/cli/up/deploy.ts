@@ -21,6 +21,7 @@ import type { CliSession } from '../session.ts';
 import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
+import { assertAddressesSupported } from './site-access.ts';
 import { type SummaryTextOptions, summaryLines } from './summary-text.ts';
 
 export interface UpOperationFlags extends ConfirmationOptions, RehearsalFlags {
@@ -84,6 +85,8 @@ async function reviewAndDeploy(
   const requestId = options.requestId || randomUUID();
   const request = { ...changes, wait, noStart, acceptDefaults: yes, requestId };
   if (request.protect?.length || request.ignoreLabels?.length) await assertLabelsSupported(session);
+  if (stored && request.protectFrom?.length)
+    await assertAddressesSupported(session, { app: request.app ?? '', from: request.protectFrom, wait });
   const needsReview =
     !request.refuseDataRisks && (options.plan || !yes || (stored === undefined && !session.json));
   const planned =
@@ -106,7 +109,13 @@ async function reviewAndDeploy(
   ).catch((thrown: unknown) => {
     throw stored || request.adopt || noStart ? thrown : withSetupHint(thrown, request.app ?? '');
   });
-  if (outcome) await reportProtectedSites(session, outcome.app, options.reportedSites ?? request.protect);
+  if (outcome)
+    await reportProtectedSites(
+      session,
+      outcome.app,
+      options.reportedSites ?? request.protect,
+      request.protectFrom,
+    );
   if (outcome && !session.json)
     for (const line of imageVolumeLines(plan, stored ? undefined : planned?.plan, stored)) print(line);
   if (options.durable !== undefined)

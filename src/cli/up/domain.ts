@@ -15,7 +15,7 @@ import { domainCheckCommand } from './domain-check.ts';
 import { DOMAIN_SYNTAX } from './flags.ts';
 import { protectCommand, unprotectCommand } from './protect.ts';
 import { addLabelFlags, type LabelFlags, labelChangesOf } from './proxy-labels.ts';
-import { protectionsText } from './site-access.ts';
+import { accessText, protectionsText } from './site-access.ts';
 
 const help = `
 Adding or removing a domain deploys the app's running commit. It creates a
@@ -123,16 +123,16 @@ export function domainListText({
   const empty = `${app} has no domains. Add one with \`covey domain add ${app} HOST\`.`;
   const columns = ['URL', 'UPSTREAM', 'FROM'];
   if (protections.length === 0) return formatTable(columns, rows, empty);
-  const withAccess = rows.map((row) => [...row, accessText(addressOf(row[0] ?? ''), protections)]);
+  const withAccess = rows.map((row) => [...row, siteAccessText(addressOf(row[0] ?? ''), protections)]);
   const table = formatTable([...columns, 'ACCESS'], withAccess, empty);
   return `${table}\n\nProtected: ${sanitizeLine(protectionsText(protections))}`;
 }
 
 /** Returns who may open `HOST[:PORT][/PATH]`. */
-function accessText(address: string, protections: readonly SiteProtection[]): string {
+function siteAccessText(address: string, protections: readonly SiteProtection[]): string {
   const { host, path } = splitProtectedSite(address);
   const rule = findProtectionRule(protections, host.replace(/:\d+$/, ''), path);
-  return typeof rule === 'object' ? rule.method : 'public';
+  return typeof rule === 'object' ? accessText(rule) : 'public';
 }
 
 function baseCommand(): Command {

@@ -37,6 +37,7 @@ const SETTINGS_FLAGS = [
   'name',
   'domain',
   'protect',
+  'protectFrom',
   'ignoreLabel',
   'startFirst',
   'data',

@@ -1,22 +1,29 @@
 import type { Command } from 'commander';
-import { parseProtectedSite } from '../../app/protection.ts';
+import { parseClientAddresses } from '../../app/client-addresses.ts';
+import { assertProtectFlagsComplete, parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { listApps } from '../names/resolve.ts';
 import { collectRepeatedOption } from '../options.ts';
 import { print } from '../output.ts';
 import type { CliSession } from '../session.ts';
-import { printSiteLogin } from './site-access.ts';
+import { printSiteLogin, protectedTargetOf, protectionsText } from './site-access.ts';
 
 export interface LabelFlags {
   protect?: string[];
+  protectFrom?: string[];
   ignoreLabel?: string[];
 }
 
-/** Adds the flags that decide about proxy labels that covey cannot apply. */
+/** Adds the flags that protect sites and ports, or ignore the proxy labels that covey cannot apply. */
 export function addLabelFlags(command: Command): Command {
   return command
     .option('--protect <site>', "require covey's sign-in at HOST[/PATH] (repeatable)", collectRepeatedOption)
+    .option(
+      '--protect-from <address>',
+      'admit only this address, network or address list to the sites or ports of `--protect` (repeatable)',
+      collectRepeatedOption,
+    )
     .option(
       '--ignore-label <name>',
       'serve the sites without this proxy label; "" for none (repeatable)',
@@ -25,31 +32,53 @@ export function addLabelFlags(command: Command): Command {
 }
 
 /** Returns the fields of an `Up` request for these flags. Errors: `invalid`. */
-export const labelChangesOf = (flags: LabelFlags): { protect?: string[]; ignoreLabels?: string[] } => ({
-  ...(flags.protect && { protect: flags.protect.map(parseProtectedSite) }),
-  ...(flags.ignoreLabel && { ignoreLabels: flags.ignoreLabel }),
-});
+export function labelChangesOf(flags: LabelFlags): {
+  protect?: string[];
+  protectFrom?: string[];
+  ignoreLabels?: string[];
+} {
+  assertProtectFlagsComplete(flags.protect ?? [], flags.protectFrom ?? []);
+  const parseTarget = (text: string) => parseProtectedPort(text)?.toString() ?? parseProtectedSite(text);
+  return {
+    ...(flags.protect && { protect: flags.protect.map(parseTarget) }),
+    ...(flags.protectFrom && { protectFrom: parseClientAddresses(flags.protectFrom) }),
+    ...(flags.ignoreLabel && { ignoreLabels: flags.ignoreLabel }),
+  };
+}
 
 /**
- * Prints how to open the sites of `--protect`. A tenant does not see the nodes' versions, so this
- * also checks that the peer has stored the rules.
+ * Prints how to open the sites and ports of `--protect`. A tenant does not see the nodes' versions, so
+ * this also checks that the peer has stored the rules.
  * @throws CoveyError `failed`
  */
 export async function reportProtectedSites(
   session: CliSession,
   app: string,
   sites: readonly string[] = [],
+  from: readonly string[] = [],
 ): Promise<void> {
   if (sites.length === 0) return;
   const { protections = [] } = (await listApps(session)).find(({ name }) => name === app) ?? {};
-  const commandFor = (site: string) => `\`covey domain protect ${app} ${shellQuote(site)}\``;
-  const open = sites.filter((site) => !protections.some((rule) => rule.site === site));
+  const fromFlags = from.map((entry) => ` --from ${entry}`).join('');
+  const commandFor = (site: string) => `\`covey domain protect ${app} ${shellQuote(site)}${fromFlags}\``;
+  const rules = protections.filter((rule) => sites.includes(protectedTargetOf(rule)));
+  const open = sites.filter((site) => !rules.some((rule) => protectedTargetOf(rule) === site));
   if (open.length > 0)
     throw new CoveyError('failed', `${app} is deployed, but the peer has not protected ${open.join(', ')}.`, {
       hint: `Run ${open.map(commandFor).join(' and ')}.`,
     });
-  const withSignIn = protections.filter(({ site, method }) => sites.includes(site) && method === 'sign-in');
-  if (withSignIn.length === 0 || session.json) return;
+  if (from.length > 0 && rules.some((rule) => rule.from.length === 0))
+    throw new CoveyError(
+      'failed',
+      `${app} is deployed and requires a sign-in, because the peer is too old for \`--protect-from\`.`,
+      {
+        hint: `Finish the upgrade of the cluster, and run ${sites.map(commandFor).join(' and ')}.`,
+      },
+    );
+  if (session.json) return;
+  for (const rule of rules) if (rule.from.length > 0) print(`Protected: ${protectionsText([rule])}`);
+  const withSignIn = rules.filter((rule) => rule.method === 'sign-in' && rule.from.length === 0);
+  if (withSignIn.length === 0) return;
   for (const { site } of withSignIn)
     print(`${site} requires covey's sign-in. To use a password instead, run ${commandFor(site)}.`);
   printSiteLogin({ access: 'sign-in', password: '' }, {}, session);

@@ -10,6 +10,7 @@ export interface RouteAndPathChanges {
   unpublish: number[];
   publish: number[];
   protect?: string[];
+  protectFrom?: string[];
   ignoreLabels?: string[];
   startFirst?: string[];
 }

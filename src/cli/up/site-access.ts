@@ -1,7 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { type Command, Option } from 'commander';
+import type { ProtectRequest } from '../../generated/covey/v1/ProtectRequest.ts';
 import type { SiteProtection__Output as SiteProtection } from '../../generated/covey/v1/SiteProtection.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
 import { print, printJson } from '../output.ts';
 import { readSecretValue } from '../secrets/value.ts';
 import type { CliSession } from '../session.ts';
@@ -45,6 +48,27 @@ export async function readSiteAccess(
   return { access: 'password', password: randomBytes(12).toString('hex') };
 }
 
+/**
+ * Plans a valid rule that admits only addresses. A peer of 0.4.0 rejects that as invalid, but would ignore
+ * the addresses of any other request.
+ * @throws CoveyError `refused` for such a peer, and the errors of `Protect`
+ */
+export async function assertAddressesSupported(
+  { connection, signal }: Pick<CliSession, 'connection' | 'signal'>,
+  rule: Pick<ProtectRequest, 'app' | 'site' | 'from' | 'wait'>,
+): Promise<void> {
+  const request = { ...rule, access: 'addresses', planOnly: true };
+  try {
+    await Array.fromAsync(connection.stream(clusterMethods.Protect, request, { signal }));
+  } catch (cause) {
+    if (asCoveyError(cause).code !== 'invalid') throw cause;
+    throw new CoveyError('refused', 'A protection by address needs a newer version of covey on the nodes.', {
+      cause,
+      hint: 'Finish the upgrade of the cluster, and try again.',
+    });
+  }
+}
+
 /** Prints how to sign in, with the password if covey has generated it. */
 export function printSiteLogin(
   { access, password }: RequestedSiteAccess,
@@ -63,6 +87,20 @@ export function printSiteLogin(
   else print('Password:  your covey token (an admin creates one with `covey user token add USER`)');
 }
 
-/** Example: `all sites (sign-in), shop.example.com/admin (password)`. */
+/** Returns the site or the port of a rule, as `covey domain protect` accepts it. */
+export const protectedTargetOf = ({ site, port }: SiteProtection): string => (port ? String(port) : site);
+
+/** Returns who is admitted. Examples: `password`, `only office`, `office, or sign-in`. */
+export function accessText({ method, from = [] }: SiteProtection): string {
+  if (method === 'addresses') return `only ${from.join(', ')}`;
+  return from.length === 0 ? method : `${from.join(', ')}, or ${method}`;
+}
+
+/** Example: `all sites (sign-in), shop.example.com/admin (password), port 5432 (only office)`. */
 export const protectionsText = (protections: readonly SiteProtection[] = []): string =>
-  protections.map(({ site, method }) => `${site === '*' ? 'all sites' : site} (${method})`).join(', ');
+  protections
+    .map((rule) => {
+      const target = rule.port ? `port ${rule.port}` : rule.site === '*' ? 'all sites' : rule.site;
+      return `${target} (${accessText(rule)})`;
+    })
+    .join(', ');

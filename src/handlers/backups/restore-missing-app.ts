@@ -18,7 +18,7 @@ import { createWarning, readWarnings, warningProgress } from '../../lib/warnings
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/index.ts';
-import { restoredProtection } from '../routes/index.ts';
+import { missingAddressListWarnings, restoredProtection } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
@@ -94,10 +94,11 @@ export async function createAppFromBackup(
             records,
             defaultHost,
           });
-          warn(warnings);
+          warn([...warnings, ...(await missingAddressListWarnings(deps.kv, record, operation.signal))]);
           return {
             ...described,
             protection: restoredProtection(record, hasOtherName),
+            portProtection: record.port_protection,
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
             goal: record.protection_goal,
             images: backupImages,

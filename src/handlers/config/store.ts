@@ -5,8 +5,15 @@ import {
   CLUSTER_SETTINGS_KEY,
   SETTING_SECRET_PREFIX,
 } from '../../app/keys.ts';
+import { clientAddressesOf } from '../../app/protection.ts';
 import { loadBaseDomain } from '../../cluster/base-domain.ts';
-import { CLUSTER_SETTING_KEYS, isSecretSetting, parseSettingKey } from '../../config/cluster-keys.ts';
+import { loadRecords } from '../../cluster/records.ts';
+import {
+  addressListNameOf,
+  CLUSTER_SETTING_KEYS,
+  isSecretSetting,
+  parseSettingKey,
+} from '../../config/cluster-keys.ts';
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
 import { formatSize } from '../../lib/bytes.ts';
@@ -131,6 +138,7 @@ export function createSettingsStore(deps: {
         throw new CoveyError('refused', 'Secret settings cannot be shared between nodes without TLS.', {
           hint: 'Enable TLS (see docs/guides/access.md, "Node and operator certificates"), or configure each node in /etc/covey.',
         });
+      await assertAddressListsUnused(kv, removed, signal);
       const others: KvOp[] = removed.includes('baseDomain') ? [{ op: 'delete', key: BASE_DOMAIN_KEY }] : [];
       const baseDomain = values.get('baseDomain');
       if (baseDomain) others.push({ op: 'set', key: BASE_DOMAIN_KEY, value: baseDomain.text });
@@ -160,6 +168,22 @@ async function validateChange({ set, unset }: SettingsChange, signal: AbortSigna
   for (const [key, text] of Object.entries(set))
     values.set(parseSettingKey(key), await validateSetting(key, text, signal));
   return { values, removed: unset.map(parseSettingKey) };
+}
+
+/** The sites and ports that use a removed list would reject its clients. Errors: `refused`. */
+async function assertAddressListsUnused(kv: Kv, keys: readonly string[], signal: AbortSignal): Promise<void> {
+  const lists = keys.flatMap((key) => addressListNameOf(key) ?? []);
+  if (lists.length === 0) return;
+  const { readable } = await loadRecords(kv, signal);
+  for (const list of lists) {
+    const apps = readable.flatMap(({ name, record }) =>
+      clientAddressesOf(record).includes(list) ? name : [],
+    );
+    if (apps.length > 0)
+      throw new CoveyError('refused', `The address list ${list} is in use by ${apps.join(', ')}.`, {
+        hint: `Run \`covey domain list ${apps[0]}\` to see the rules, and replace them with \`covey domain protect APP\` first.`,
+      });
+  }
 }
 
 const tooLargeError = (): CoveyError =>

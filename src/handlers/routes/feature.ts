@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { networkInterfaces } from 'node:os';
 import { MAINTENANCE_PREFIX } from '../../app/keys.ts';
 import { proxySteps } from '../../engine/actions/table.ts';
 import { siteAccessSocket } from '../../proxy/caddy/access-subrequest.ts';
@@ -41,6 +42,11 @@ export function routesFeature(
       const { issuer, sites } = settings.login.get();
       return issuer === undefined ? undefined : sites[0];
     },
+    addressLists: settings.addressLists.get,
+    checkSources: () => [
+      ...Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+      ...config.publicAddresses,
+    ],
     isOwnCall: createOwnCallCheck({
       nodeAddresses: () => [
         ...(watched.view.get()?.members ?? []).flatMap(({ name, address }) => (name === node ? address : [])),

@@ -1,8 +1,9 @@
 export { isAssignedAddress } from './bind-addresses.ts';
+export { missingAddressListWarnings } from './site-protection/address-rules.ts';
 export {
-  assertServesSites,
+  assertServesProtected,
   previewProtection,
-  protectionWithSites,
+  protectionWithRequested,
   restoredProtection,
   withRequestedProtection,
 } from './site-protection/deploys.ts';

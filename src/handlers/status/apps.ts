@@ -95,7 +95,9 @@ function appRows(
     deployDate: record.deploy_date,
     urls: siteUrls(record),
     services: Object.keys(record.ct).toSorted(),
-    ...(record.protection?.length && { protections: describeProtection(record.protection) }),
+    ...((record.protection?.length || record.port_protection?.length) && {
+      protections: describeProtection(record),
+    }),
     ...(record.former_names?.length && { formerNames: record.former_names.map((each) => each.name) }),
     ...describeLinksOf(memory.view(), { name, record }),
     volumes: record.volumes,

@@ -44,7 +44,7 @@ import {
   type ReleaseSpec,
   withDataFiles,
 } from '../apps/index.ts';
-import { assertServesSites, protectionWithSites } from '../routes/index.ts';
+import { assertServesProtected, protectionWithRequested } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
 import { assertAppNameVacant, loadAppOwner, reserveAppName, resolveAppIdentity } from '../tenants/index.ts';
@@ -203,7 +203,7 @@ async function completeSpec(
       assertVariableServicesExist(request, summary);
       const newHosts = record.domains.filter((host) => !existing?.record.domains.includes(host));
       const { dns, warnings } = await deps.checkNewHosts(newHosts, record);
-      if (!dryRun) assertServesSites(app, record.domains, request.protect);
+      if (!dryRun) assertServesProtected(request, record);
       if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, app, tenant, signal);
       const undecidedLabels = undecidedLabelsOf(summary?.siteLabels, record.protection);
       const variableWarnings = ineffectiveVariableWarnings(request, spec.settings, summary);
@@ -265,9 +265,10 @@ async function resolveUp(
       declinesSlave: request.noSlave,
       goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
-      ...(request.protect.length > 0 && {
-        protection: protectionWithSites(app, existing?.record, request.protect),
-      }),
+      ...(await protectionWithRequested(deps.kv, request, existing?.record, {
+        isTenant: Boolean(tenant),
+        signal,
+      })),
       acceptDefaults: request.acceptDefaults,
       sharedStorage: request.share,
       listsProblems: request.listProblems,

@@ -21,6 +21,7 @@ import { withTimeout } from '../../lib/timeout.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import {
+  ADDRESS_RULES_CAPABILITY,
   APP_SETTINGS_CAPABILITY,
   CONSUL_ROLE_CAPABILITY,
   DATA_FILES_CAPABILITY,
@@ -100,6 +101,7 @@ export function createNodeGossip(deps: {
       CONSUL_ROLE_CAPABILITY,
       PROXY_TLS_CAPABILITY,
       DATA_FILES_CAPABILITY,
+      ADDRESS_RULES_CAPABILITY,
       DATABASES_CAPABILITY,
       LEASE_CONFIRMATION_CAPABILITY,
       REHEARSAL_CAPABILITY,

@@ -62,7 +62,7 @@ const HOLD_SERVER_ADDRESS = { host: '127.0.0.1', port: 7755 };
 
 export async function startProxies(deps: {
   config: Config;
-  settings: Pick<LiveSettings, 'acme' | 'edge'>;
+  settings: Pick<LiveSettings, 'acme' | 'edge' | 'addressLists'>;
   engine: Engine;
   /** Direct access to Consul's keys. */
   kv: Kv;

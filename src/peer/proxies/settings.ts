@@ -24,17 +24,18 @@ export function caddySettingsOf(config: Config): CaddySettings {
 
 /** Passes the cluster's settings to the applier, and calls `reapply` after each change. */
 export function followLiveSettings(
-  { acme, edge }: Pick<LiveSettings, 'acme' | 'edge'>,
+  { acme, edge, addressLists }: Pick<LiveSettings, 'acme' | 'edge' | 'addressLists'>,
   applier: Pick<Applier, 'reconfigure'>,
   reapply: () => void,
 ): void {
   const update = (): void => {
     const { trusted, proxyProtocol } = edge.get();
-    applier.reconfigure({ acme: acme.get(), trusted, proxyProtocol });
+    applier.reconfigure({ acme: acme.get(), trusted, proxyProtocol, addressLists: addressLists.get() });
     reapply();
   };
   acme.subscribe(update);
   edge.subscribe(update);
+  addressLists.subscribe(update);
 }
 
 /** This file exists if the kernel supports IPv6, whatever addresses the host has. */

@@ -13,10 +13,11 @@ import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 import { accessCheckRoute, stripCredentialsRoutes } from './access-subrequest.ts';
+import { stripTokenRoute } from './address-rules.ts';
 import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
 import { isDurableHandler } from './durable.ts';
 import { isOffloaded } from './offloaded.ts';
-import { isAdmitted, isProtectedSitesHandler, protectionMarkerRoutes } from './protection.ts';
+import { isAdmittedByPeer, isProtectedSitesHandler, protectionMarkerRoutes } from './protection.ts';
 import { isAccessLoggersHandler, withWriteLogging } from './write-log.ts';
 
 /** The directories that the routes for request holding use. */
@@ -178,7 +179,7 @@ function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonO
         { handler: 'headers', request: { delete: [FORWARDED_HEADER] } },
       ],
     },
-    ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
+    ...(hasProtectedSites ? [accessCheckRoute(run), stripTokenRoute] : []),
     ...stripCredentialsRoutes,
   ]);
 }
@@ -244,7 +245,7 @@ export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): 
     { handle: [{ handler: 'headers', response: { delete: ['*'] } }] },
     // The credentials for a protected site are gone from the request, so the client must repeat it.
     // The same applies to a body.
-    { match: [isAdmitted, IS_POSTED_POLL], handle: [REDIRECT_TO_SAME_URL], terminal: true },
+    { match: [isAdmittedByPeer, IS_POSTED_POLL], handle: [REDIRECT_TO_SAME_URL], terminal: true },
     {
       match: [{ not: [fileExists(run, divertMarkerName(HOLD_ID)), IS_SERVER_REPLACED] }],
       handle: [{ handler: 'headers', request: { set: { [FORWARDED_HEADER]: ['1'] } } }],
@@ -276,7 +277,7 @@ export function repeatRoute(scheme: 'http' | 'https', { run }: HoldRoutePaths): 
         ...isInterruptedRead,
         ...fileExists(run, stayMarkerName(HOLD_ID)),
         ...errorMatches('^dial tcp'),
-        not: [...excluded, isAdmitted, { vars: { [FORWARDED_VARIABLE]: ['11', '111', '1111'] } }],
+        not: [...excluded, isAdmittedByPeer, { vars: { [FORWARDED_VARIABLE]: ['11', '111', '1111'] } }],
       },
     ],
     handle: [{ handler: 'subroute', routes }],

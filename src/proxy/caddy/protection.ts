@@ -1,19 +1,33 @@
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
-import { EVERY_SITE, PROTECTED_SITES_VARIABLE, splitProtectedSite } from '../../render/protection.ts';
+import {
+  EVERY_SITE,
+  PROTECTED_SITES_VARIABLE,
+  parseSiteMarkers,
+  splitProtectedSite,
+} from '../../render/protection.ts';
+import { addressRoutes, isAdmittedByAddress, isRejectedByAddress, REJECT_ADDRESS } from './address-rules.ts';
 
 /** The Caddy variable that is `pending` from the start of a protected site until admission. */
 export const ACCESS_VARIABLE = 'covey_access';
 export const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
 
-/** Matches a request that the peer has admitted to a protected site. */
+/** Matches a request that the peer or the client's address has admitted to a protected site. */
 export const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
+
+/** Matches a request that the peer has admitted. It no longer has its credentials. */
+export const isAdmittedByPeer: JsonObject = { ...isAdmitted, not: [isAdmittedByAddress] };
 
 /** Returns the route that marks the protected requests of a site, or no route for a public app. */
 export function protectionMarkerRoutes(siteHandlers: readonly JsonObject[]): JsonObject[] {
   const listed = siteHandlers.find(isProtectedSitesHandler)?.[PROTECTED_SITES_VARIABLE];
   if (listed === undefined) return [];
-  const sites = String(listed).split(' ');
-  const handle = [{ handler: 'vars', [ACCESS_VARIABLE]: 'pending' }];
+  const markers = parseSiteMarkers(String(listed));
+  const sites = markers.map(({ site }) => site);
+  const mark = (state: string) => ({ handler: 'vars', [ACCESS_VARIABLE]: state });
+  const byAddress = markers.some(({ networks }) => networks)
+    ? [{ handler: 'subroute', routes: addressRoutes(markers, mark('admitted')) }]
+    : [];
+  const handle = [mark('pending'), ...byAddress];
   return [sites.includes(EVERY_SITE) ? { handle } : { match: sites.map(matchSite), handle }];
 }
 
@@ -54,8 +68,16 @@ const uncheckedRequestErrorRoute: JsonObject = {
   terminal: true,
 };
 
+/** Without the peer, a client whose address is rejected is not told to try again. */
+const rejectedRequestErrorRoute: JsonObject = {
+  match: [{ ...isRejectedByAddress, not: [isAdmitted] }],
+  handle: [REJECT_ADDRESS],
+  terminal: true,
+};
+
 /** Returns a server's `errors` with `uncheckedRequestErrorRoute` in front. */
 export function withUncheckedRequestErrors(errors: unknown): JsonObject {
   const own = isJsonObject(errors) ? errors : {};
-  return { ...own, routes: [uncheckedRequestErrorRoute, ...(Array.isArray(own.routes) ? own.routes : [])] };
+  const routes = Array.isArray(own.routes) ? own.routes : [];
+  return { ...own, routes: [rejectedRequestErrorRoute, uncheckedRequestErrorRoute, ...routes] };
 }

@@ -13,6 +13,7 @@ import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } 
 import { type HaproxyLink, linkSections } from './links.ts';
 import { tunnelSections } from './node-tls.ts';
 import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
+import { createPortAccess, type PortRule, portTunnelRules } from './port-access.ts';
 import { portChannelSections, tunneledServers } from './port-tunnels.ts';
 import { rerouteSections } from './reroute.ts';
 import type { HaproxyDefinition } from './sections.ts';
@@ -44,6 +45,8 @@ export interface HaproxyApp extends RoutedApp, HaproxyHold {
   readonly ports?: HoldGateState;
   /** The links of other apps that lead to this one. They are held like its ports. */
   readonly links?: readonly HaproxyLink[];
+  /** The ports that admit only some clients. */
+  readonly portRules?: readonly PortRule[] | undefined;
   /** After a rename: backend -> the former app and backend name, which determine its exit. */
   readonly exitKeys?: Readonly<Record<string, string>>;
   /**
@@ -96,13 +99,15 @@ export function renderHaproxy(input: HaproxyInput): string {
   const apps = input.apps
     .toSorted((a, b) => compareCodeUnits(a.name, b.name))
     .filter((app) => affectsHaproxyConfig(app, part(app)));
+  const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
+  const accessContext = { node: input.node, members, settings };
+  const withPortAccess = createPortAccess(apps, accessContext);
   const parts = [
-    ...apps.map(part),
+    ...apps.map((app) => withPortAccess(app, part(app))),
     ...(input.swarm ?? [])
       .toSorted((a, b) => compareCodeUnits(a.key, b.key))
       .map((key) => renderHaproxySwarm(key, settings)),
   ].filter(hasContent);
-  const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
   const otherNodes = members.map(({ name }) => name).filter((name) => name !== input.node);
   const hasWildcards = [...apps, ...(input.swarm ?? [])].some(({ domains }) => domains.some(isWildcardHost));
   const balanced = [...apps, ...entryNodesOf(apps).values()]
@@ -126,7 +131,7 @@ export function renderHaproxy(input: HaproxyInput): string {
       apps.some(({ links }) => links),
     ),
     ...(apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
-    ...tunnelSections(settings),
+    ...tunnelSections(settings, portTunnelRules(apps, accessContext)),
     ...new Set(parts.flatMap(({ channels = [] }) => channels.map(({ text }) => text))),
     ...members.flatMap((member) => nodeSections(member, input.node, settings)),
     ...rerouteSections(otherNodes, settings),

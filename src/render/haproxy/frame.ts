@@ -370,7 +370,7 @@ const MAX_PROXY_HOPS = 5;
  * Defines an ACL for these source networks, on as many lines as needed. Lines with the same name
  * add up.
  */
-const sourceAcl = (name: string, networks: readonly string[]): string[] =>
+export const sourceAcl = (name: string, networks: readonly string[]): string[] =>
   Array.from(
     { length: Math.ceil(networks.length / MAX_NETWORKS_PER_LINE) },
     (_, index) =>

@@ -138,8 +138,15 @@ export function plainLinkRules({ nodeTls, proof }: HaproxySettings): { before: s
   };
 }
 
-/** Renders the backends that lead to the TLS listeners, and the listener for the ports of apps. */
-export function tunnelSections(settings: HaproxySettings): string[] {
+/** Returns the condition that matches the channels of a `peer_port`, in the listener for the ports of apps. */
+export const isPortChannel = (port: number): string =>
+  `{ fc_pp_tlv(${CHANNEL_TLV}) -m str port-${port} port-${port}-send-proxy port-${port}-send-proxy-v2 }`;
+
+/**
+ * Renders the backends that lead to the TLS listeners, and the listener for the ports of apps.
+ * @param portRules further lines of that listener
+ */
+export function tunnelSections(settings: HaproxySettings, portRules: readonly string[] = []): string[] {
   if (settings.nodeTls === undefined) return [];
   const backend = (kind: Scheme | 'port', options = '') =>
     formatHaproxySection(`backend tunnel-${kind}`, [
@@ -156,6 +163,7 @@ export function tunnelSections(settings: HaproxySettings): string[] {
       'mode tcp',
       UNLIMITED_MAXCONN,
       ...tlsListener(settings, 'port'),
+      ...portRules,
       `use_backend ${portChannelBackend(`%[fc_pp_tlv(${CHANNEL_TLV})]`)}`,
     ]),
   ];

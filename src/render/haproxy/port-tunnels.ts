@@ -67,6 +67,14 @@ function tunnelOf(
   return { channel, redispatchChannel, sendProxy, isChecked, hasProto: words.includes('proto') };
 }
 
+/** Whether other nodes connect to `peer_port` themselves, for the backend's traffic or its health checks. */
+export const connectsDirectly = (
+  app: TunneledApp,
+  key: string,
+  backend: HaproxyBackend,
+  settings: HaproxySettings,
+): boolean => tunnelOf(app, key, backend, settings)?.isChecked ?? true;
+
 const tunnelAddress = ({ name, address }: NodeAddress, { ports }: HaproxySettings): string =>
   `${formatHaproxyHost(address, name)}:${ports.peerHttps}`;
 

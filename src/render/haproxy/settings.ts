@@ -1,3 +1,5 @@
+import type { AddressLists } from '../client-addresses.ts';
+
 /**
  * The secret by which the nodes' HAProxies authenticate each other without TLS. It consists of
  * letters and digits.
@@ -39,6 +41,7 @@ export interface HaproxySettings {
    */
   readonly trusted: readonly string[];
   readonly proxyProtocol: readonly string[];
+  readonly addressLists?: AddressLists | undefined;
   /**
    * The secret that authenticates other nodes until TLS is required. If absent, every connection to
    * the node ports is trusted until then.

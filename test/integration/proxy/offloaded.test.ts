@@ -143,6 +143,8 @@ beforeAll(async () => {
   apps = await createApps();
   const viewer = () => ({ name: 'anna', user: 'anna', role: 'viewer', tokenId: 'id' }) as const;
   const check = createSiteAccessCheck({
+    addressLists: () => new Map(),
+    checkSources: () => [],
     view: () => view,
     loadSigner: async () => signer,
     authenticateToken: viewer,

@@ -53,6 +53,8 @@ function authenticate(isValid: boolean) {
 
 async function startAccessServer(name: NodeName): Promise<void> {
   const check = createSiteAccessCheck({
+    addressLists: () => new Map(),
+    checkSources: () => [],
     view: () => view,
     loadSigner: async () => createSiteSigner('key'),
     authenticateToken: (token) => authenticate(token === TOKEN),

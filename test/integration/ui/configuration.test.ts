@@ -133,6 +133,56 @@ test('shows the state of each domain, and changes domains and their protection',
   });
 });
 
+test('restricts the sites and a port to addresses', async () => {
+  const { page, fill, click, submit, shows, sent } = await openPage(`#/app/${app}/domains`);
+  await shows('Open on every node · Everyone');
+  await click('Protect a site');
+  await page
+    .locator('dialog input[type=radio]::-p-aria(One of the addresses below. All other clients are rejected.)')
+    .click();
+  await fill('Addresses', 'office, 10.0.0.0/8');
+  await submit('Protect');
+  expect(sent.Protect).toMatchObject({ app, site: '', access: 'addresses', from: ['office', '10.0.0.0/8'] });
+  await click('Protect port 5432');
+  await fill('Addresses', 'office');
+  await submit('Protect');
+  expect(sent.Protect).toMatchObject({ app, site: '5432', access: 'addresses', from: ['office'] });
+});
+
+test('shows who can reach each site and port', async () => {
+  const protections = [
+    { site: '*', method: 'sign-in', from: ['office'], port: 0 },
+    { site: 'www.shop.example.com/admin', method: 'addresses', from: ['10.0.0.0/8'], port: 0 },
+    { site: '', method: 'addresses', from: ['office'], port: 5432 },
+  ];
+  const { page, shows } = await openPage(`#/app/${app}/domains`, undefined, ({ apps }) => {
+    Object.assign(apps.find(({ name }) => name === app) ?? {}, { protections });
+  });
+  for (const text of [
+    'office, or covey sign-in',
+    'admin: Only 10.0.0.0/8',
+    'Open on every node · Only office',
+  ])
+    await shows(text);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+});
+
+test('adds an address list to the cluster settings', async () => {
+  const { fill, click, submit, sent } = await openPage(
+    '#/settings/general/address',
+    undefined,
+    ({ responses }) => {
+      responses.Config = () => ({ settings: [], nodes: [] });
+      responses.SetConfig = responses.Config;
+    },
+  );
+  await click('Add an address list');
+  await fill('Name', 'office');
+  await fill('Addresses', '192.0.2.0/24');
+  await submit('Save');
+  expect(sent.SetConfig).toEqual({ set: { 'addresses.office': '192.0.2.0/24' } });
+});
+
 test('a viewer checks a domain, and sees the failed step with its fix', async () => {
   const { page, click, shows, sent } = await openPage(`#/app/${app}/domains`, { role: 'viewer' });
   await click('Actions for www.shop.example.com');

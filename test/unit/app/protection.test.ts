@@ -55,7 +55,7 @@ test('removing a rule leaves the others, and a site without its own rule cannot 
 });
 
 test('the description of a rule contains neither its hash nor its ID', () => {
-  expect(describeProtection([{ site: '*', id: 'id', password_hash: 'hash' }])).toEqual([
+  expect(describeProtection({ protection: [{ site: '*', id: 'id', password_hash: 'hash' }] })).toEqual([
     { site: '*', method: 'password' },
   ]);
 });

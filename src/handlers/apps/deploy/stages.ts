@@ -63,6 +63,8 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   preview?: PreviewSettings | undefined;
   /** The sites that are not public. If absent, the app keeps its current protection. */
   protection?: AppRecord['protection'];
+  /** The same for its ports. */
+  portProtection?: AppRecord['port_protection'];
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
   /** Stops the app in this deploy, or starts it if null. If absent, it stays stopped or running. */

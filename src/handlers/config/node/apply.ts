@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { parseAddressList } from '../../../app/client-addresses.ts';
 import { isClusterSettingKey, splitSettingKey } from '../../../config/cluster-keys.ts';
 import {
   clusterCredentialDirs,
@@ -12,6 +13,7 @@ import type { Config } from '../../../config/schema.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
+import type { Watched } from '../../../lib/watched.ts';
 import { openCaddyStorage } from '../../../proxy/certificates/storage.ts';
 import { assertCaddyStorageMounted } from '../../certificates/index.ts';
 import {
@@ -77,7 +79,8 @@ function createGroupAppliers(
   const directories = clusterCredentialDirs(config);
 
   function publish<Group extends LiveSettingGroup>(group: Group, next: Config[Group]): void {
-    if (!isDeepStrictEqual(live[group].get(), next)) live[group].set(next);
+    const groups: { [Each in LiveSettingGroup]: Watched<Config[Each]> } = live;
+    if (!isDeepStrictEqual(groups[group].get(), next)) groups[group].set(next);
   }
 
   async function parse(key: string, text: string): Promise<unknown> {
@@ -97,6 +100,12 @@ function createGroupAppliers(
 
   return {
     acme: (values) => merge('acme', values),
+    addresses: async (values) => {
+      const lists = new Map(
+        [...values].map(([key, text]) => [splitSettingKey(key).name, parseAddressList(key, text)]),
+      );
+      if (!isDeepStrictEqual(live.addressLists.get(), lists)) live.addressLists.set(lists);
+    },
     edge: (values) => merge('edge', values),
     login: (values) => merge('login', values),
     webhooks: async (values) => {

@@ -1,5 +1,6 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { parseAddressList } from '../../../app/client-addresses.ts';
 import { parseDomain } from '../../../app/settings/domain.ts';
 import { splitSettingKey } from '../../../config/cluster-keys.ts';
 import { formatSize } from '../../../lib/bytes.ts';
@@ -54,6 +55,7 @@ export async function validateSetting(
     return { text, summary: receiverNameOf(new URL(url)) };
   }
   if (group === 'catalog') parseCatalogSetting(key, text);
+  else if (group === 'addresses') parseAddressList(key, text);
   else if (key === 'git.knownHosts') await assertKnownHosts(text, signal);
   else if (group !== 'registry') parsePeerSetting(key, text);
   else if (!/^[^\s:]+:./s.test(text))

@@ -1,11 +1,20 @@
-import { appChecksOf, SITE_CHECK_USER_AGENT } from '../../../app/definition/checks.ts';
-import { findProtectionRule, rulesForHost } from '../../../app/protection.ts';
+import { isIP } from 'node:net';
+import { appChecksOf, SITE_CHECK_USER_AGENTS } from '../../../app/definition/checks.ts';
+import {
+  findProtectionRule,
+  isAddressOnly,
+  type ProtectionRule,
+  rulesForHost,
+} from '../../../app/protection.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import { serviceCheckUrls } from '../../../consul/registration.ts';
+import { isInNetworks } from '../../../lib/ip-addresses.ts';
 import { memoizeByObject } from '../../../lib/memoize.ts';
 import { ACCESS_STATUS } from '../../../proxy/caddy/access-subrequest.ts';
+import { ADDRESS_REJECTION_TEXT } from '../../../proxy/caddy/address-rules.ts';
 import { withNextSites } from '../../../proxy/cutover/next-sites.ts';
+import { type AddressLists, resolveClientAddresses } from '../../../render/client-addresses.ts';
 import { holdId } from '../../../render/haproxy/hold.ts';
 import { coversHost, EVERY_SITE, splitProtectedSite } from '../../../render/protection.ts';
 import type { OwnCallCheck } from './own-calls.ts';
@@ -22,8 +31,6 @@ import { checkSignIn, type SignInDeps } from './sign-in.ts';
 import type { LoadSiteSigner } from './signing.ts';
 import { credentialsOf, type SiteRequest } from './site-request.ts';
 
-const CHECK_USER_AGENTS = ['Consul Health Check', SITE_CHECK_USER_AGENT];
-
 /** Returns the hosts and URIs of the app's HTTP checks, without schemes and ports. */
 const checkedAddressesOf = memoizeByObject((record: AppRecord): ReadonlySet<string> => {
   const { urls, definition } = appChecksOf(record);
@@ -35,6 +42,9 @@ export interface SiteAccessDeps extends SignInDeps {
   view: () => ClusterView | undefined;
   loadSigner: LoadSiteSigner;
   isOwnCall: OwnCallCheck;
+  addressLists: () => AddressLists;
+  /** Returns the addresses from which this node's health checks can arrive. */
+  checkSources: () => readonly string[];
 }
 
 /** Decides on a request. It throws if it cannot decide, and the request is then rejected. */
@@ -68,7 +78,14 @@ export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
     const rule = findProtectionRule(rules, request.host, request.path);
     if (rule === 'ambiguous') return MALFORMED_REQUEST;
     if (rule === undefined) return admit(request);
-    if (isHealthCheck(request, app.record)) return { status: ACCESS_STATUS.healthCheck };
+    // Caddy admits most of these clients itself, but not if it is unsure which rule applies.
+    if (rule.from && isFrom(request, resolveClientAddresses(rule.from, deps.addressLists())))
+      return admit(request);
+    if (isHealthCheck(request, app.record) && (!isAddressOnly(rule) || isFrom(request, deps.checkSources())))
+      return { status: ACCESS_STATUS.healthCheck };
+    const admitOwnCallOr = async (response: AccessResponse) =>
+      mayAdmitOwnCalls(app.record, rule) && (await deps.isOwnCall(request, app)) ? admit(request) : response;
+    if (isAddressOnly(rule)) return await admitOwnCallOr({ status: 403, body: ADDRESS_REJECTION_TEXT });
     if (!request.isSecure && isServedOverTls(request, app))
       return { status: 308, headers: { location: `https://${request.host}${request.uri}` } };
     const protectedRequest = { request, app, rule, signer: await deps.loadSigner() };
@@ -76,11 +93,18 @@ export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
       rule.password_hash === undefined
         ? checkSignIn(deps, protectedRequest)
         : await checkPasswordSite(checkPassword, protectedRequest, rule.password_hash);
-    // If the app's sites have different rules, a client of one could make the app fetch a page of another.
-    const hasOneRule = rule.site === EVERY_SITE && app.record.protection?.length === 1;
-    if (response.status < 300 || !hasOneRule) return response;
-    return (await deps.isOwnCall(request, app)) ? admit(request) : response;
+    return response.status < 300 ? response : await admitOwnCallOr(response);
   };
+}
+
+/** If the app's sites have different rules, a client of one could make the app fetch a page of another. */
+const mayAdmitOwnCalls = ({ protection }: AppRecord, { site }: ProtectionRule): boolean =>
+  site === EVERY_SITE && protection?.length === 1;
+
+function isFrom({ clientAddress }: SiteRequest, networks: readonly string[]): boolean {
+  const withPrefix = (network: string) =>
+    network.includes('/') ? network : `${network}/${isIP(network) === 6 ? 128 : 32}`;
+  return isIP(clientAddress) !== 0 && isInNetworks(clientAddress, networks.map(withPrefix));
 }
 
 async function checkPasswordSite(
@@ -113,7 +137,7 @@ function isServedOverTls(request: SiteRequest, { record }: NamedRecord): boolean
  * only whether that URL responds with an error.
  */
 function isHealthCheck({ method, host, uri, headers }: SiteRequest, record: AppRecord): boolean {
-  if (!CHECK_USER_AGENTS.includes(String(headers['user-agent'])) || !['GET', 'HEAD'].includes(method))
+  if (!SITE_CHECK_USER_AGENTS.includes(String(headers['user-agent'])) || !['GET', 'HEAD'].includes(method))
     return false;
   return checkedAddressesOf(record).has(`${host}${uri}`);
 }

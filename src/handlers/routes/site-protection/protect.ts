@@ -1,4 +1,12 @@
-import { assertServesSite, parseProtectedSite, withoutProtectedSite } from '../../../app/protection.ts';
+import { parseClientAddresses } from '../../../app/client-addresses.ts';
+import {
+  assertServesSite,
+  type ProtectionRule,
+  parseProtectedPort,
+  parseProtectedSite,
+  withoutProtectedSite,
+} from '../../../app/protection.ts';
+import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { findApp, loadRecord, loadRecords } from '../../../cluster/records.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { describeUnconfirmedNodes, findUnconfirmedNodes } from '../../../engine/operations/hold.ts';
@@ -6,10 +14,14 @@ import { runOperation } from '../../../engine/operations/operation.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../../engine/plan.ts';
+import type { ProtectRequest__Output as ProtectRequest } from '../../../generated/covey/v1/ProtectRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
+import { createWarning } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
+import { assertAddressListsUsable, assertAddressRulesSupported } from './address-rules.ts';
+import { assertProtectablePort, withPortRule } from './port-rules.ts';
 import {
   assertProtectionSupported,
   requestedProtectionRule,
@@ -17,38 +29,40 @@ import {
 } from './protection-rules.ts';
 import { protectionWarnings } from './warnings.ts';
 
-/** Handles `Protect`. It commits a record that differs only in `protection`. */
+/** Handles `Protect`. It commits a record that differs only in `protection` or `port_protection`. */
 export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Protect'] {
   return (request, call) =>
     streamMessages(async (emit) => {
       const { name: app } = findApp(await loadRecords(deps.kv, call.signal), request.app);
-      const site = parseProtectedSite(request.site || EVERY_SITE);
-      const rule = await requestedProtectionRule(site, request);
+      const port = requestedPort(request);
+      const site = port === undefined ? parseProtectedSite(request.site || EVERY_SITE) : '';
+      const from = parseClientAddresses(request.from);
+      const rule = await requestedProtectionRule(site, request, from);
       const kind = rule ? 'protect' : 'unprotect';
       await runOperation(
         deps,
         { ...commonRequestFields(call, request, emit), app, kind },
         async (operation) => {
-          const records = await loadRecords(deps.kv, operation.signal);
+          const { signal, tenant } = operation;
+          const records = await loadRecords(deps.kv, signal);
           const existing = findApp(records, app);
-          if (rule) assertProtectionSupported(deps.gossip, { members: await deps.members(), records });
-          const rules = existing.record.protection ?? [];
-          const remaining = rule || request.site === '' ? [] : withoutProtectedSite(app, rules, site);
-          if (rule) assertServesSite(app, existing.record.domains, site);
-          const protection = rule ? withProtectionRule(app, rules, rule) : remaining;
-          if (!rule && request.site !== '' && remaining.length === rules.length)
-            throw notProtectedError(app, site);
-          if (existing.record.trial?.rehearsal && !protection.some((each) => each.site === EVERY_SITE))
-            throw keptRehearsalError(app);
-          const record = { ...existing.record, protection };
+          if (rule) {
+            const cluster = { members: await deps.members(), records };
+            assertProtectionSupported(deps.gossip, cluster);
+            if (from.length > 0) assertAddressRulesSupported(deps.gossip, cluster);
+          }
+          await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
+          const record =
+            port === undefined
+              ? withSiteAccess(existing, request.site === '' ? undefined : site, rule)
+              : withPortAccess(existing, port, from);
           const steps = createPlanBuilder(deps.node);
-          steps.commit(`${kind} ${site === EVERY_SITE ? 'all sites' : site}`);
-          const plan = {
-            app,
-            operation: kind,
-            steps: steps.list,
-            warnings: protectionWarnings(record),
-          } as const;
+          steps.commit(`${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`);
+          const warnings = [
+            ...protectionWarnings(record),
+            ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
+          ];
+          const plan = { app, operation: kind, steps: steps.list, warnings } as const;
           await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
         },
       );
@@ -56,14 +70,68 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
     });
 }
 
+/**
+ * Returns the port that the request names, in `port` or in `site`. Clients prefer `site`, because a peer
+ * of 0.4.0 ignores `port`, and would make all sites public. Errors: `invalid`.
+ */
+function requestedPort({ site, port, access }: ProtectRequest): number | undefined {
+  if (port !== 0 && site !== '' && site !== String(port))
+    throw new CoveyError('invalid', 'A site and a port cannot be protected in one request.', {
+      hint: 'Send one request for each.',
+    });
+  const requested = parseProtectedPort(port === 0 ? site : String(port));
+  if (requested === undefined || !['password', 'sign-in'].includes(access)) return requested;
+  throw new CoveyError('invalid', `Port ${requested} cannot have a password or the sign-in.`, {
+    hint: 'Use only `--from`, which admits clients by their address.',
+  });
+}
+
+/**
+ * Returns the record with the rule, or without the site's rule if there is none.
+ * @param site undefined if the request names no site
+ */
+function withSiteAccess(
+  { name: app, record }: NamedRecord,
+  site: string | undefined,
+  rule: ProtectionRule | undefined,
+): AppRecord {
+  const rules = record.protection ?? [];
+  const remaining = rule || site === undefined ? [] : withoutProtectedSite(app, rules, site);
+  if (rule) assertServesSite(app, record.domains, rule.site);
+  const protection = rule ? withProtectionRule(app, rules, rule) : remaining;
+  if (!rule && site !== undefined && remaining.length === rules.length)
+    throw notProtectedError(app, `site ${site}`);
+  if (record.trial?.rehearsal && !protection.some((each) => each.site === EVERY_SITE))
+    throw keptRehearsalError(app);
+  return { ...record, protection };
+}
+
+/** Returns the record in which the port admits only these clients, or all clients if there are none. */
+function withPortAccess({ name: app, record }: NamedRecord, port: number, from: string[]): AppRecord {
+  const rules = record.port_protection ?? [];
+  if (from.length > 0) {
+    assertProtectablePort(app, record, port);
+    return { ...record, port_protection: withPortRule(app, rules, { port, from }) };
+  }
+  if (!rules.some((rule) => rule.port === port)) throw notProtectedError(app, `port ${port}`);
+  return { ...record, port_protection: rules.filter((rule) => rule.port !== port) };
+}
+
+const INSECURE_WARNING = createWarning('protection-bypassed', {
+  subject: 'insecure',
+  message:
+    'The nodes do not use TLS, so containers on other nodes can reach protected ports. If Consul is open, anyone who reaches port 1080 or 1443 can claim any address.',
+  fix: 'Remove the setting `insecure` from the nodes.',
+});
+
 const keptRehearsalError = (app: string): CoveyError =>
   new CoveyError('refused', `${app} is a kept rehearsal with real secrets, so it cannot become public.`, {
     hint: `To admit people who have no covey user, run \`covey domain protect ${app}\`, which prints a password.`,
   });
 
-const notProtectedError = (app: string, site: string): CoveyError =>
-  new CoveyError('not-found', `${app} has no protected site ${site}.`, {
-    hint: `Run \`covey domain list ${app}\` to list the protected sites.`,
+const notProtectedError = (app: string, subject: string): CoveyError =>
+  new CoveyError('not-found', `${app} has no protected ${subject}.`, {
+    hint: `Run \`covey domain list ${app}\` to list the protected sites and ports.`,
   });
 
 /**
@@ -83,7 +151,7 @@ async function assertInEffect(deps: EngineContext, app: string, signal: AbortSig
   throw new CoveyError(
     'unavailable',
     joinSentences([
-      `The protection of ${app} is stored, but its sites may still be public.`,
+      `The protection of ${app} is stored, but its sites or ports may still be public.`,
       describeUnconfirmedNodes(unreachable),
     ]),
     { hint: 'Run `covey node doctor --all` to check the peers and Caddy, then run the command again.' },

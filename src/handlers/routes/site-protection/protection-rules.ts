@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { ProtectionRule } from '../../../app/protection.ts';
+import { NO_PASSWORD, type ProtectionRule } from '../../../app/protection.ts';
 import { assertSupportedByAllNodes, type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
@@ -9,24 +9,42 @@ import { hashSitePassword } from './passwords.ts';
 /** Returns a new rule that requires covey's sign-in. */
 export const signInRule = (site: string): ProtectionRule => ({ site, id: randomBytes(8).toString('hex') });
 
+/** Returns a new rule that admits only these clients. */
+export const addressOnlyRule = (site: string, from: string[]): ProtectionRule => ({
+  ...signInRule(site),
+  password_hash: NO_PASSWORD,
+  from,
+});
+
 /**
  * Returns the rule for a request, or undefined if the request makes the site public.
- * @throws CoveyError `invalid` for an unknown `access` or an unsuitable password
+ * @param from the result of `parseClientAddresses`
+ * @throws CoveyError `invalid` for an unknown `access`, or a password or addresses that do not suit it
  */
 export async function requestedProtectionRule(
   site: string,
   { access, password }: { access: string; password: string },
+  from: string[] = [],
 ): Promise<ProtectionRule | undefined> {
-  if (!['password', 'sign-in', 'public'].includes(access))
+  if (!['password', 'sign-in', 'addresses', 'public'].includes(access))
     throw new CoveyError('invalid', `${JSON.stringify(access)} is not a valid kind of access.`, {
-      hint: 'Use "password", "sign-in" or "public".',
+      hint: 'Use "password", "sign-in", "addresses" or "public".',
     });
   if (password && access !== 'password')
     throw new CoveyError('invalid', `A password cannot be used with the access "${access}".`, {
       hint: 'Omit the password, or use the access "password".',
     });
+  if (access === 'addresses' && from.length === 0)
+    throw new CoveyError('invalid', 'The access "addresses" needs at least one address.', {
+      hint: 'Specify the clients in `from`.',
+    });
+  if (access === 'public' && from.length > 0)
+    throw new CoveyError('invalid', 'Addresses cannot be used with the access "public".', {
+      hint: 'Omit `from`, or use the access "addresses".',
+    });
   if (access === 'public') return undefined;
-  const rule = signInRule(site);
+  if (access === 'addresses') return addressOnlyRule(site, from);
+  const rule = { ...signInRule(site), ...(from.length > 0 && { from }) };
   return access === 'password' ? { ...rule, password_hash: await hashSitePassword(password) } : rule;
 }
 

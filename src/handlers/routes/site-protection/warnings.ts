@@ -1,22 +1,24 @@
 import type { PublishedPort } from '../../../app/definition/host-needs.ts';
 import { upstreamsOf } from '../../../app/definition/sites.ts';
-import { rulesForHost } from '../../../app/protection.ts';
+import { isAddressOnly, rulesForHost } from '../../../app/protection.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import { isLoopbackPort, portRuleWarnings, unprotectedEntriesOf } from './port-rules.ts';
 
 /**
- * Returns warnings about the ways in which an app with protected sites is still exposed.
+ * Returns warnings about the ways in which an app with protected sites or ports is still exposed.
  * @param ports the ports that its containers publish on the node, if they are known
  */
 export function protectionWarnings(record: AppRecord, ports: readonly PublishedPort[] = []): Problem[] {
-  if (!record.protection?.length) return [];
+  if (!record.protection?.length) return portRuleWarnings(record);
   const hostSites = hostSitesOf(record);
   const published = ports.filter(
     ({ service, from }) => !hostSites.some((site) => site.service === service && site.port === from),
   );
   return [
     ...bypassWarnings(record, published),
+    ...portRuleWarnings(record),
     ...hostSites.map(hostSiteWarning),
     ...plainHttpWarnings(record),
   ];
@@ -43,17 +45,17 @@ function hostSiteWarning({ service, port }: HostSite): Problem {
   });
 }
 
-function bypassWarnings({ haproxy }: AppRecord, ports: readonly PublishedPort[]): Problem[] {
-  const reachable = ports.filter(({ address }) => !/^(?:127\.|::1$)/.test(address));
+function bypassWarnings(record: AppRecord, ports: readonly PublishedPort[]): Problem[] {
+  const reachable = ports.filter((port) => !isLoopbackPort(port));
   const bypasses = [
-    ...Object.keys(haproxy).map((section) => `the HAPROXY section ${section}`),
+    ...unprotectedEntriesOf(record).map((section) => `the HAPROXY section ${section}`),
     ...reachable.map(({ service, from }) => `port ${from} of the service ${service}`),
   ];
   if (bypasses.length === 0) return [];
   return [
     createWarning('protection-bypassed', {
       message: `The protection of sites does not apply to ${[...new Set(bypasses)].join(', ')}.`,
-      fix: 'If a port leads to private content, remove it from the compose file or add `--unpublish PORT` to `covey up`.',
+      fix: 'If a port leads to private content, run `covey domain protect APP PORT --from ADDRESS`, remove the port from the compose file, or add `--unpublish PORT` to `covey up`.',
     }),
   ];
 }
@@ -63,7 +65,8 @@ function plainHttpWarnings(record: AppRecord): Problem[] {
     siteUrls(record).flatMap((url) => new RegExp(`^${scheme}://([^:/]+)`).exec(url)?.[1] ?? []);
   const secure = hostsOf('https');
   return [...new Set(hostsOf('http'))].flatMap((host) => {
-    const rules = secure.includes(host) ? [] : rulesForHost(record.protection ?? [], host);
+    const withCredentials = (record.protection ?? []).filter((rule) => !isAddressOnly(rule));
+    const rules = secure.includes(host) ? [] : rulesForHost(withCredentials, host);
     if (rules.length === 0) return [];
     const effect = rules.some((rule) => rule.password_hash === undefined)
       ? "covey's sign-in rejects every request"

@@ -135,7 +135,9 @@ export function routeVerdict(findings: SiteFindings, expectsProxyHeader: boolean
       `Run \`covey node doctor --all\`, which tests the proxies and the ports between the nodes.`,
     );
   const isProtected = findProtectionRule(record.protection ?? [], url.hostname, url.pathname) !== undefined;
-  const access = isProtected ? ' The site is protected, so clients must sign in.' : '';
+  const access = isProtected
+    ? ' The site is protected, so clients must sign in or have an admitted address.'
+    : '';
   return okVerdict(`The nodes send the requests to ${name} on ${record.master}.${access}`);
 }
 

@@ -25,6 +25,19 @@ test('sign-in is turned on and off on running nodes, and a new node receives its
   expect(await kv.list('covey/secrets/')).toEqual([]);
 });
 
+test('an address list reaches running nodes, and cannot be removed while an app uses it', async () => {
+  const [one, two] = [await startPeer(1), await startPeer(2)];
+  await expect(one.set({ 'addresses.office': '192.0.2.7/24' })).rejects.toMatchObject({ code: 'invalid' });
+  await one.set({ 'addresses.office': '192.0.2.0/24\n2001:db8::/32 # VPN' });
+  expect(two.live.addressLists.get()).toEqual(new Map([['office', ['192.0.2.0/24', '2001:db8::/32']]]));
+  const record = { repo_url: 'r', branch: 'b', master: 'n1' };
+  await kv.put('app/shop', JSON.stringify({ ...record, port_protection: [{ port: 22, from: ['office'] }] }));
+  await expect(one.unset('addresses.office')).rejects.toThrow('in use by shop');
+  await kv.put('app/shop', JSON.stringify(record));
+  await one.unset('addresses.office');
+  expect(two.live.addressLists.get().size).toBe(0);
+});
+
 test('secrets are not readable in Consul, the cache, replies or logs, and survive a key rotation', async () => {
   const one = await startPeer(1);
   const reply = await one.set({

@@ -146,7 +146,15 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
       issuer: () => ({ internalCa: false, acme: {} }),
     }),
   } as unknown as UpDeps & Parameters<typeof settingsHandler>[0];
-  const flags = { master: '', slave: '', wait: false, planOnly: true, requestId: '', protect: [] };
+  const flags = {
+    master: '',
+    slave: '',
+    wait: false,
+    planOnly: true,
+    requestId: '',
+    protect: [],
+    protectFrom: [],
+  };
   return {
     kv,
     deps,

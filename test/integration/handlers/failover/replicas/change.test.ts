@@ -127,7 +127,9 @@ describe('Up', () => {
   const git = { upload: '', repo: 'http://127.0.0.1:1/shop', branch: 'main' };
   const up = ({ deps, app }: TestCluster, request: object) => {
     const upDeps = { ...deps, git: { resolve: async () => COMMIT } } as unknown as UpDeps;
-    return Array.fromAsync(upHandler(upDeps)({ ...FLAGS, protect: [], app, ...request } as never, call));
+    return Array.fromAsync(
+      upHandler(upDeps)({ ...FLAGS, protect: [], protectFrom: [], app, ...request } as never, call),
+    );
   };
 
   test.each([upload, git])(

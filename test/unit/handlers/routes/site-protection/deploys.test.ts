@@ -2,12 +2,15 @@ import { expect, test } from 'vitest';
 import { describePreview } from '../../../../../src/app/preview.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
 import type { PeerReports } from '../../../../../src/cluster/node-support.ts';
+import { missingAddressListWarnings } from '../../../../../src/handlers/routes/site-protection/address-rules.ts';
 import {
   previewProtection,
+  protectionWithRequested,
   restoredProtection,
   withRequestedProtection,
 } from '../../../../../src/handlers/routes/site-protection/deploys.ts';
 import { protectionWarnings } from '../../../../../src/handlers/routes/site-protection/warnings.ts';
+import { fakeKv } from '../../../../support/fake-kv.ts';
 
 const recordWith = (fields: object) =>
   parseRecord('shop', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', ...fields }));
@@ -98,5 +101,44 @@ test.each([
       subject: 'web:8123',
       fix: expect.stringContaining('covey cluster firewall'),
     },
+  ]);
+});
+
+function requestProtection(protect: string[], protectFrom: string[], { fields = {}, isTenant = false } = {}) {
+  const kv = fakeKv();
+  kv.write('covey/config', JSON.stringify({ 'addresses.office': { value: '192.0.2.0/24' } }));
+  const caller = { isTenant, signal: new AbortController().signal };
+  return protectionWithRequested(kv, { app: 'shop', protect, protectFrom }, recordWith(fields), caller);
+}
+
+test('`covey up` admits only the addresses to a new site and a port, and retains the password of another site', async () => {
+  const withPassword = { site: 'a.com', id: 'a', password_hash: 'hash' };
+  const options = { fields: { protection: [withPassword] } };
+  expect(await requestProtection(['a.com', 'b.com', '5432'], ['office'], options)).toMatchObject({
+    protection: [
+      { ...withPassword, from: ['office'] },
+      { site: 'b.com', password_hash: '!', from: ['office'] },
+    ],
+    portProtection: [{ port: 5432, from: ['office'] }],
+  });
+});
+
+test('`covey up` rejects addresses without a site, and a port without addresses', async () => {
+  await expect(requestProtection([], ['office'])).rejects.toThrow('needs a site or a port');
+  await expect(requestProtection(['5432'], [])).rejects.toThrow('cannot require the sign-in');
+});
+
+test('a tenant can use addresses, but no list, whether or not it exists', async () => {
+  for (const name of ['office', 'home'])
+    await expect(requestProtection(['*'], [name], { isTenant: true })).rejects.toMatchObject({
+      code: 'denied',
+    });
+  expect((await requestProtection(['*'], ['10.0.0.1'], { isTenant: true })).protection).toHaveLength(1);
+});
+
+test('a restore warns about an address list that the cluster does not have', async () => {
+  const rules = { port_protection: [{ port: 5432, from: ['office', '10.0.0.1'] }] };
+  expect(await missingAddressListWarnings(fakeKv(), rules, new AbortController().signal)).toMatchObject([
+    { reason: 'address-list-missing', subject: 'office' },
   ]);
 });

@@ -43,6 +43,8 @@ async function statusOf({ url = OWN_CALL, headers, fields, isCommitted = true }:
   const web = { networks: { cluster_default: '172.18.0.2', overlay: '10.0.0.9' } } as unknown as Container;
   const authenticate = () => expect.unreachable();
   const check = createSiteAccessCheck({
+    addressLists: () => new Map(),
+    checkSources: () => [],
     view: () => view,
     loadSigner: async () => undefined,
     authenticateToken: authenticate,

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { joinObservers } from '../../../../../src/engine/operations/log.ts';
 import type { ProtectRequest__Output as ProtectRequest } from '../../../../../src/generated/covey/v1/ProtectRequest.ts';
+import { matchesSitePassword } from '../../../../../src/handlers/routes/site-protection/passwords.ts';
 import { protectHandler } from '../../../../../src/handlers/routes/site-protection/protect.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
@@ -11,10 +12,13 @@ import { fakePeers } from '../../../../support/peers.ts';
 const PASSWORD = 'correct horse battery';
 const signal = new AbortController().signal;
 
-function createCluster({ isMasterDown = false, capabilities = ['app-settings'] } = {}) {
+function createCluster({ isMasterDown = false, capabilities = ['app-settings', 'address-rules'] } = {}) {
   const kv = fakeKv();
   const record = { repo_url: 'r', branch: 'b', master: 'n1', deploy_id: 'd1', domains: ['a.com', 'b.com'] };
-  kv.write('app/shop', JSON.stringify(record));
+  const frontend = { mode: 'tcp', bind: ['*:5432'] };
+  const haproxy = { db: { frontend, backends: [{ ct: 'db-1', port: 5432, peer_port: 5432 }] } };
+  kv.write('app/shop', JSON.stringify({ ...record, haproxy }));
+  kv.write('covey/config', JSON.stringify({ 'addresses.office': { value: '192.0.2.0/24' } }));
   const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }];
   const guard = { op: 'check-not-exists', key: 'lock-lost' };
   const context = fakeContext({
@@ -39,6 +43,8 @@ function createCluster({ isMasterDown = false, capabilities = ['app-settings'] }
     site: '',
     access: 'sign-in',
     password: '',
+    from: [],
+    port: 0,
     wait: false,
     planOnly: false,
     requestId: '',
@@ -76,10 +82,21 @@ test.each<[Partial<ProtectRequest>, string]>([
   [{ access: 'password' }, '12 to 256 characters'],
   [{ password: PASSWORD }, 'A password cannot be used'],
   [{ site: 'a.com', access: 'public' }, 'no protected site a.com'],
+  [{ access: 'addresses' }, 'at least one address'],
+  [{ access: 'public', from: ['office'] }, 'Addresses cannot be used'],
+  [{ from: ['home'] }, 'no address list home'],
+  [{ from: ['10.0.0.0/33'] }, 'more than 32 bits'],
+  [{ port: 5432, from: ['office'] }, 'cannot have a password or the sign-in'],
+  [{ port: 5432, site: 'a.com', access: 'addresses', from: ['office'] }, 'in one request'],
+  [{ port: 70_000, access: 'addresses', from: ['office'] }, 'not a single TCP port'],
+  [{ site: '53/udp', access: 'addresses', from: ['office'] }, 'not a single TCP port'],
+  [{ port: 25, access: 'addresses', from: ['office'] }, 'Cannot protect port 25'],
+  [{ port: 5432, access: 'public' }, 'no protected port 5432'],
 ])('the request %j is rejected and changes nothing', async (request, message) => {
   const { protect, stored } = createCluster();
   await expect(protect(request)).rejects.toThrow(message);
   expect(await stored()).not.toHaveProperty('protection');
+  expect(await stored()).not.toHaveProperty('port_protection');
 });
 
 test('protection is refused while a node has an older version', async () => {
@@ -90,4 +107,29 @@ test('the call fails if the master has not applied the stored protection', async
   const { protect, stored } = createCluster({ isMasterDown: true });
   await expect(protect({})).rejects.toThrow('may still be public');
   expect((await stored()).protection).toHaveLength(1);
+});
+
+test('a rule with only addresses has a hash that no password matches, for peers that ignore addresses', async () => {
+  const { protect, stored } = createCluster();
+  await protect({ access: 'addresses', from: ['office', '10.0.0.0/8'] });
+  const [{ from, password_hash: hash }] = (await stored()).protection;
+  expect(from).toEqual(['office', '10.0.0.0/8']);
+  expect(await matchesSitePassword(hash, hash)).toBe(false);
+});
+
+test('a port stays protected when all sites become public, until a request names it', async () => {
+  const { protect, stored } = createCluster();
+  await protect({ port: 5432, access: 'addresses', from: ['10.0.0.1'] });
+  await protect({ site: '5432', access: 'addresses', from: ['office'] });
+  await protect({ access: 'public' });
+  expect((await stored()).port_protection).toEqual([{ port: 5432, from: ['office'] }]);
+  await protect({ port: 5432, access: 'public' });
+  expect((await stored()).port_protection).toEqual([]);
+});
+
+test('addresses are refused while a node has version 0.4.0', async () => {
+  const { protect } = createCluster({ capabilities: ['app-settings'] });
+  await expect(protect({ from: ['office'] })).rejects.toThrow(
+    'by address needs a newer version of covey on n1',
+  );
 });
