@@ -32,7 +32,7 @@ Examples:
   covey domain protect shop 5432 --from office`;
 
 const unprotectHelp = `
-Without a site, makes all sites public. A port stays protected until you name it.
+Without a site, makes all sites public. A port stays protected unless named.
 
 Examples:
   covey domain unprotect shop

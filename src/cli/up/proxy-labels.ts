@@ -59,7 +59,7 @@ export async function reportProtectedSites(
 ): Promise<void> {
   if (sites.length === 0) return;
   const { protections = [] } = (await listApps(session)).find(({ name }) => name === app) ?? {};
-  const fromFlags = from.map((entry) => ` --from ${entry}`).join('');
+  const fromFlags = from.map((entry) => ` --from ${shellQuote(entry)}`).join('');
   const commandFor = (site: string) => `\`covey domain protect ${app} ${shellQuote(site)}${fromFlags}\``;
   const rules = protections.filter((rule) => sites.includes(protectedTargetOf(rule)));
   const open = sites.filter((site) => !rules.some((rule) => protectedTargetOf(rule) === site));
