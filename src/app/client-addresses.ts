@@ -1,6 +1,5 @@
 import { CoveyError } from '../lib/errors.ts';
-import { canonicalAddress } from '../lib/ip-addresses.ts';
-import { isAddressListName, networkFaultOf } from '../render/client-addresses.ts';
+import { isAddressListName, networkFaultOf, normalizeAddress } from '../render/client-addresses.ts';
 
 /** The entries of a rule are part of the app's record and of each of its sites. */
 const MAX_RULE_ENTRIES = 100;
@@ -13,7 +12,7 @@ const splitEntries = (text: string): string[] => text.split(/[\s,]+/).filter(Boo
 function parseNetwork(text: string, hint: string): string {
   const fault = networkFaultOf(text);
   if (fault) throw new CoveyError('invalid', `${JSON.stringify(text.slice(0, 60))} ${fault}.`, { hint });
-  return text.replace(/^[^/]+/, canonicalAddress);
+  return text.replace(/^[^/]+/, normalizeAddress);
 }
 
 /**

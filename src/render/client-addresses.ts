@@ -1,5 +1,4 @@
 import { isIP } from 'node:net';
-import { canonicalAddress } from '../lib/ip-addresses.ts';
 
 /** The cluster settings `addresses.NAME`: the networks of each list, by its name. */
 export type AddressLists = ReadonlyMap<string, readonly string[]>;
@@ -39,14 +38,17 @@ export function networkFaultOf(text: string): string | undefined {
   return undefined;
 }
 
+/** Returns the standard spelling of a valid IP address. An IPv6 address has only hexadecimal groups in it. */
+export const normalizeAddress = (address: string): string =>
+  isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
+
 /** Returns an IP address as a string of 32 or 128 binary digits. */
 function bitsOf(address: string): string {
-  const groupBits = (group: string): string =>
-    group.includes('.')
-      ? group.replace(/\d+\.?/g, (byte) => Number.parseInt(byte, 10).toString(2).padStart(8, '0'))
-      : Number.parseInt(group, 16).toString(2).padStart(16, '0');
-  const [head = '', tail = ''] = canonicalAddress(address)
+  const toBits = (groups: readonly string[], radix: number, width: number): string =>
+    groups.map((group) => Number.parseInt(group, radix).toString(2).padStart(width, '0')).join('');
+  if (isIP(address) === 4) return toBits(address.split('.'), 10, 8);
+  const [head = '', tail = ''] = normalizeAddress(address)
     .split('::')
-    .map((half) => half.split(':').filter(Boolean).map(groupBits).join(''));
-  return isIP(address) === 4 ? head : head + tail.padStart(128 - head.length, '0');
+    .map((half) => toBits(half.split(':').filter(Boolean), 16, 16));
+  return head + tail.padStart(128 - head.length, '0');
 }

@@ -3,7 +3,6 @@ import { SITE_CHECK_USER_AGENTS } from '../../app/definition/checks.ts';
 import type { JsonObject } from '../../lib/json.ts';
 import { EVERY_SITE, type SiteMarker, splitProtectedSite } from '../../render/protection.ts';
 import { isWildcardHost } from '../../render/wildcards.ts';
-import type { ConditionalRoute } from './conditional-route.ts';
 
 /** The Caddy variable that is `admitted` or `rejected` if the client's address decides a request. */
 const VERDICT_VARIABLE = 'covey_address';
@@ -25,7 +24,7 @@ const TOKEN_PATTERN =
   'covey_[0-9a-f]{12}_[0-9a-f]{64}|^(?i:basic) .*(?:Y292ZXlf|NvdmV5X|jb3ZleV)[A-Za-z0-9+/]{102}';
 
 /** Removes a covey token that a client has sent although its address admits it, as the peer does. */
-export const stripTokenRoute: ConditionalRoute = {
+const stripTokenRoute: JsonObject = {
   match: [{ ...isAdmittedByAddress, header_regexp: { Authorization: { pattern: TOKEN_PATTERN } } }],
   handle: [{ handler: 'headers', request: { delete: ['Authorization'] } }],
 };
@@ -84,6 +83,7 @@ export function addressRoutes(markers: readonly SiteMarker[], admit: JsonObject)
   return [
     // Only the first route of a group that matches runs.
     ...[...routes, { handle: admitted }].map((route) => ({ group: VERDICT_VARIABLE, ...route })),
+    stripTokenRoute,
     routeFor(isRejectedByAddress, exceptions, [REJECT_ADDRESS]),
   ];
 }

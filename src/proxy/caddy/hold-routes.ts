@@ -13,7 +13,6 @@ import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
 import { accessCheckRoute, stripCredentialsRoutes } from './access-subrequest.ts';
-import { stripTokenRoute } from './address-rules.ts';
 import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
 import { isDurableHandler } from './durable.ts';
 import { isOffloaded } from './offloaded.ts';
@@ -179,7 +178,7 @@ function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonO
         { handler: 'headers', request: { delete: [FORWARDED_HEADER] } },
       ],
     },
-    ...(hasProtectedSites ? [accessCheckRoute(run), stripTokenRoute] : []),
+    ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
     ...stripCredentialsRoutes,
   ]);
 }
