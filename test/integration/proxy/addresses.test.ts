@@ -424,6 +424,14 @@ describe('a site', () => {
       expect(await received(headers)).toBeUndefined();
   });
 
+  it('removes the identity headers of a client that its address admits', async () => {
+    const headers = { 'remote-user': 'anna', 'x-webauth-user': 'anna' };
+    for (const url of ['https://wiki.test/', 'https://shop.test/', 'https://shop.test/100%25']) {
+      const { status, body } = await visit('office', url, { headers });
+      expect([status, body.includes('anna')]).toEqual([200, false]);
+    }
+  });
+
   it("reports its status to the node's own health check", async () => {
     const headers = { 'user-agent': 'Consul Health Check' };
     expect(await visit('admin', 'https://wiki.test/', { headers })).toMatchObject({
