@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 /** The cluster settings `addresses.NAME`: the networks of each list, by its name. */
 export type AddressLists = ReadonlyMap<string, readonly string[]>;
 
-export const NO_ADDRESS_LISTS: AddressLists = new Map();
+const NO_ADDRESS_LISTS: AddressLists = new Map();
 
 /** No IP address has this form. */
 export const isAddressListName = (text: string): boolean => /^[a-z][a-z\d-]{0,39}$/.test(text);

@@ -12,7 +12,7 @@ export const ACCESS_VARIABLE = 'covey_access';
 export const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
 
 /** Matches a request that the peer or the client's address has admitted to a protected site. */
-export const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
+const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
 
 /** Matches a request that the peer has admitted. It no longer has its credentials. */
 export const isAdmittedByPeer: JsonObject = { ...isAdmitted, not: [isAdmittedByAddress] };
