@@ -12,6 +12,7 @@ import { dataFileMountsOf } from '../../data-file-links.ts';
 import { followLinks } from '../checkout.ts';
 import type { Compose } from '../compose.ts';
 import { readReleaseFile } from '../release-files.ts';
+import { readReleaseSettings, writeReleaseSettings } from '../release-settings.ts';
 
 const MAX_REVIEWED_FILE_BYTES = 4 * 1024 * 1024;
 
@@ -30,7 +31,7 @@ export async function loadReleaseForReview(
 ): Promise<LoadedRelease> {
   const load = async (allProfiles: boolean) =>
     modelSchema.parse(await compose.config(dir, release.project, { signal, allProfiles }));
-  const [active, model] = await Promise.all([load(false), load(true)]);
+  const [active, model] = await withAllBuilds(dir, () => Promise.all([load(false), load(true)]));
   const paths = new Map<string, ResolvedPath>();
   for (const path of reviewedPathsOf(model)) paths.set(path, await resolveModelPath(dir, path));
   const files: TemplateFile[] = [];
@@ -49,6 +50,19 @@ export async function loadReleaseForReview(
   }
   const ownMounts = dataFileMountsOf(dir, model);
   return { ...release, model, active: Object.keys(active.services), paths, ownMounts, files };
+}
+
+/** The settings omit the builds that the running release has skipped, but a deploy decides on them again. */
+async function withAllBuilds<T>(dir: string, work: () => Promise<T>): Promise<T> {
+  const release = await readReleaseSettings(dir);
+  if (!release?.settings.prebuilt) return work();
+  const { prebuilt: _, ...settings } = release.settings;
+  await writeReleaseSettings(dir, { ...release, settings });
+  try {
+    return await work();
+  } finally {
+    await writeReleaseSettings(dir, release);
+  }
 }
 
 const readInside = async (dir: string, target: string): Promise<string | undefined> =>

@@ -4,7 +4,10 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
-import { writeReleaseSettings } from '../../../../src/docker/compose/release-settings.ts';
+import {
+  readReleaseSettings,
+  writeReleaseSettings,
+} from '../../../../src/docker/compose/release-settings.ts';
 import type { VariableStore } from '../../../../src/docker/compose/settings/value-files.ts';
 import {
   addedAccessResult,
@@ -25,6 +28,8 @@ interface Source {
   /** Stored variables, or the content of `.env` for an app without settings. */
   variables?: Record<string, string>;
   update?: boolean;
+  /** The services whose builds the settings skip. */
+  prebuilt?: string[];
 }
 
 const DRIVER = 'ours';
@@ -55,6 +60,7 @@ async function createRelease(name: string, source: Source, hasSettings: boolean)
   const settings = appSettingsSchema.parse({
     variables: { version: 'v', names: [] },
     finds_data_files: true,
+    prebuilt: source.prebuilt,
   });
   if (hasSettings) await writeReleaseSettings(folder, { app: 'shop', settings });
   const compose = createCompose({
@@ -330,4 +336,11 @@ it('does not show the value of a stored variable', async () => {
   const { added } = await compare({}, next, true);
   expect(added).toContain('cgroup_parent');
   expect(added).not.toContain('made-up-value');
+});
+
+it('reviews a build that the running release has skipped', async () => {
+  const running = { web: 'image: shop, build: .', files: DOCKERFILE, prebuilt: ['web'] };
+  const next = { ...running, web: 'image: shop, build: { context: ., network: host }' };
+  expect((await compare(running, next, true)).added).toBe('Service web is built with `network` set to host.');
+  expect((await readReleaseSettings(join(dir, 'next')))?.settings.prebuilt).toEqual(['web']);
 });
