@@ -31,7 +31,7 @@ interface LinkedApp {
 export const LINK_RELAY_UID = 65534;
 
 /** The limit for each link. It also ends a loop between two nodes that have different records. */
-export const MAX_LINK_CONNECTIONS = 2_000;
+const MAX_LINK_CONNECTIONS = 2_000;
 
 export const linkSocket = (run: string, id: string): string => `${run}/link-${id}.sock`;
 
