@@ -33,7 +33,7 @@ try {
   await lab.up(3, { log: printLine, signal });
   await loadImage('postgres');
   const image = await ensureImage('postgres');
-  const environment = { POSTGRES_PASSWORD: 'bench', PGPASSWORD: 'bench' };
+  const environment = { POSTGRES_PASSWORD: 'bench', PGPASSWORD: 'bench', PGDATABASE: 'postgres' };
   const common = { command: 'up', files: new URL('rounds/ledger/', import.meta.url), volumes: {} } as const;
   const db = { image, environment, ports: ['5432:5432'] };
   const idle = { image, environment, init: true, entrypoint: ['sleep', 'infinity'] };

@@ -14,12 +14,18 @@ import type { ReleaseWithModel } from './fixed-addresses.ts';
 
 export type NetworkRemovalEngine = Pick<
   Engine,
-  'containers' | 'containersByNetwork' | 'projectNetworks' | 'stopContainer' | 'disconnect' | 'removeNetwork'
+  | 'containers'
+  | 'containersByNetwork'
+  | 'linkRelays'
+  | 'projectNetworks'
+  | 'stopContainer'
+  | 'disconnect'
+  | 'removeNetwork'
 >;
 
 interface OutdatedNetwork {
   name: string;
-  /** Whether its definition has changed. Otherwise, it only has no fixed addresses yet. */
+  /** Whether its definition has changed. Otherwise, compose has created it in place of covey. */
   isChanged: boolean;
   /** The project's containers on it, the names of its relays, and those of all others. */
   own: Container[];
@@ -40,12 +46,18 @@ async function findOutdatedNetworks(
   const declared = declaredNetworksOf(model, project).filter(({ isExternal }) => !isExternal);
   if (declared.length === 0) return [];
   const { hasFixedAddresses } = await readReleaseModel(dir);
-  const outdated = (await engine.projectNetworks(project, { signal })).flatMap((existing) => {
+  const networks = await engine.projectNetworks(project, { signal });
+  // Compose could not recreate a network that has a relay, so covey must create those.
+  const hasRelays =
+    networks.some(({ definition }) => definition === undefined) &&
+    (await engine.linkRelays(project, { signal })).length > 0;
+  const outdated = networks.flatMap((existing) => {
     const desired = declared.find(({ name }) => name === existing.name);
     if (desired === undefined) return [];
     const isChanged = hasOtherDefinition(existing, desired);
     const needsRange = hasFixedAddresses && desired.plain && existing.fixedRange === undefined;
-    return isChanged || needsRange ? [{ name: existing.name, isChanged }] : [];
+    const needsOwner = hasRelays && desired.plain && existing.definition === undefined;
+    return isChanged || needsRange || needsOwner ? [{ name: existing.name, isChanged }] : [];
   });
   if (outdated.length === 0) return [];
   const containers = await engine.containers({ project, signal });

@@ -115,8 +115,8 @@ it('shows the link in the web UI', async () => {
   const ui = await openWebUi(chromium, `https://${await lab.address('node3')}:7700`);
   await ui.signIn(token);
   await ui.open('app/pg');
-  const table = await ui.page.getByRole('table', { name: 'Links' }).textContent();
-  expect(table).toMatch(/pg · db:5432\s*reader\s*db\.pg\.internal:5432/);
+  await ui.waitForText(`${HOST}:5432`);
+  expect(await ui.textsOf('main tr')).toContain(`pg · db:5432reader${HOST}:5432`);
 });
 
 it('fails no request while the database moves, is deployed and restarts', async () => {
