@@ -1,4 +1,4 @@
-// Follows the README on servers as a cloud delivers them: behind NAT and a closed firewall, without
+// Installs three servers at once as a cloud delivers them: behind NAT and a closed firewall, without
 // Docker, with Docker Hub's pull limit and with a public CA. Each test continues the previous one.
 
 import { join } from 'node:path';
