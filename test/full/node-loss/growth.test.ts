@@ -103,9 +103,8 @@ const waitForReplicaOf = (note: string, slave: string) =>
 const containerStart = (node: string, app: string) =>
   must(node, 'docker', 'inspect', '-f', '{{.Id}} {{.State.StartedAt}}', `${app}-web-1`);
 
-/** Cuts a node's power, and waits until the recovery's plan lists it. */
-async function lose(node: string, other: string): Promise<void> {
-  await lab.kill(node);
+/** Waits until the recovery's plan lists a node as lost. */
+async function waitUntilLost(node: string, other: string): Promise<void> {
   await usePeers(other, node);
   const plan = async () => (await laptop.attempt('shop', ['cluster', 'recover', '--plan'], peers)).all;
   await expect.poll(plan, POLL).toContain(`Lost nodes: ${node}`);
@@ -199,7 +198,8 @@ it('after the loss of the first server, status and a failover name the recovery'
   // The master confirms one more note after its last contact with the slave.
   await lab.partition('node1');
   await must('node1', 'docker', 'exec', 'shop-web-1', 'sh', '-c', 'echo text=unsent >> /data/notes && sync');
-  await lose('node1', 'node2');
+  await lab.kill('node1');
+  await waitUntilLost('node1', 'node2');
   expect(await covey(['status'], { exitCode: 1 })).toMatch(/shop is down.*\n.*covey cluster recover/);
   const { all } = await laptop.attempt('shop', ['failover', 'now', 'shop', '--yes'], peers);
   log(all);
@@ -239,9 +239,14 @@ it('the lost server returns without running an app, and then gets the replicas a
 });
 
 it('after the loss of the second server, a script recovers the cluster and all apps', async () => {
-  await lose('node2', 'node1');
+  await lab.kill('node2');
+  // The survivor forgets the lost node's last report, as after a power cut of both.
+  await must('node1', 'docker', 'restart', 'covey-consul', 'covey-peer');
+  await waitUntilLost('node2', 'node1');
   const command = ['cluster', 'recover', '--confirm-lost', 'node2', '--failover'];
-  expect(await covey(command)).toContain('Failed over 3 of 3 apps.');
+  expect(await covey(command)).toMatch(
+    /shop: Starts on node1\. Its replica was current.*Failed over 3 of 3/s,
+  );
   expect(await notesOf('shop')).toEqual(['seeded', 'first', 'second', 'third']);
   expect(await covey(command, { exitCode: 72 })).toContain('is complete');
   await bringBack('node2');
