@@ -17,7 +17,7 @@ test('covey status lists the 20 least protected of 2,000 apps, and all with --al
   }));
   const { stdout } = await status({ risks });
   expect(stdout).toMatch(
-    /1999 automatic, 0 manual, 1 none\):\nAPP.*\na1500 +n1 +all .*\na0 +n1 +7 s +n2 +ok +automatic/,
+    /1999 automatic, 0 manual, 1 none\):\nAPP.*\na1500 +n1 +all .*\na0 +n1 +7 s +n2 +ok +- +automatic/,
   );
   expect(stdout).toContain('and 1980 more');
   expect((await status({ risks }, '--all')).stdout).toContain('a1999');
