@@ -14,6 +14,7 @@ import {
   rootCertificate,
   runOn,
 } from '../../e2e/support.ts';
+import { fetchPage } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { sendTcp } from '../../integration/proxy/direct-client.ts';
 import { ON_NODES, useProject } from './use-project.ts';
@@ -145,6 +146,25 @@ it('refuses a release in which Docker publishes a protected port', async () => {
   await write({ 'compose.yaml': compose(`${await lab.address('node1')}:${OFFICE_PORT}`) });
   onTestFinished(() => write({ 'compose.yaml': compose() }));
   expect((await attempt('up', '--yes')).all).toContain(`would open the protected port ${OFFICE_PORT}`);
+});
+
+it('protects a domain that is added later, and retains all rules in a rollback', async () => {
+  const host = 'new.fenced.lab';
+  await covey(
+    'domain',
+    'add',
+    APP,
+    `${host}=web:8000`,
+    '--protect',
+    host,
+    '--protect-from',
+    'office',
+    '--yes',
+  );
+  expect(await fetchPage('node3', host, '/release')).toBe('one\n');
+  await covey('rollback', APP, '--code-only', '--yes');
+  expect((await record(APP))?.domains).not.toContain(host);
+  await expectOnlyOffice();
 });
 
 it("decides on the address while the master's peer is stopped, and after its restart", async () => {
