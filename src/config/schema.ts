@@ -313,7 +313,7 @@ export const configSchema = settingsGroup({
     allowUnverifiedEmail: flagSetting().optional(),
     /** Claim that contains the user's groups. */
     groups: textSetting('the name of a claim').default('groups'),
-    /** Maps groups to roles, for people who have no covey user. The group `*` matches everyone. */
+    /** Maps groups to roles or to lists of sites, for people who have no covey user. The group `*` matches everyone. */
     roles: groupRolesSetting().prefault({}),
     /** Lifetime of a sign-in session. */
     session: durationSetting().prefault('720m'),

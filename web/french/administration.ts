@@ -164,8 +164,8 @@ export const FRENCH_ADMINISTRATION: Readonly<Record<string, string>> = {
   'Separated by commas. Register each at the provider as a redirect URI, followed by /signed-in.':
     'Séparées par des virgules. Déclarez chacune chez le fournisseur comme URI de redirection, suivie de /signed-in.',
   'Roles of groups': 'Rôles des groupes',
-  'Maps groups to roles, for people who have no covey user. The group "*" matches everyone.':
-    'Attribue des rôles aux groupes, pour les personnes sans utilisateur covey. Le groupe « * » désigne tout le monde.',
+  'Maps groups to roles or to lists of sites, for people who have no covey user. The group "*" matches everyone.':
+    'Attribue des rôles ou des listes de sites aux groupes, pour les personnes sans utilisateur covey. Le groupe « * » désigne tout le monde.',
   'Session lifetime': 'Durée des sessions',
   'The time after which a user has to sign in again, in minutes. At most 1440m.':
     'Le délai après lequel un utilisateur doit se reconnecter, en minutes. Au plus 1440m.',

@@ -95,9 +95,9 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
   'login.roles': {
     title: t('Roles of groups'),
     description: t(
-      'Maps groups to roles, for people who have no covey user. The group "*" matches everyone.',
+      'Maps groups to roles or to lists of sites, for people who have no covey user. The group "*" matches everyone.',
     ),
-    example: '{admins: admin, developers: viewer}',
+    example: '{admins: admin, developers: viewer, family: [wiki.example.com]}',
     isMultiline: true,
   },
   'login.session': {

@@ -7,7 +7,10 @@ import {
 } from '../../render/protection.ts';
 import { addressRoutes, isAdmittedByAddress, isRejectedByAddress, REJECT_ADDRESS } from './address-rules.ts';
 
-/** The Caddy variable that is `pending` from the start of a protected site until admission. */
+/**
+ * The Caddy variable that is `pending` from the start of a protected site until admission. It is `public`
+ * for the app's other requests, from which the identity headers are removed too.
+ */
 export const ACCESS_VARIABLE = 'covey_access';
 export const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
 
@@ -17,7 +20,7 @@ const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
 /** Matches a request that the peer has admitted. It no longer has its credentials. */
 export const isAdmittedByPeer: JsonObject = { ...isAdmitted, not: [isAdmittedByAddress] };
 
-/** Returns the route that marks the protected requests of a site, or no route for a public app. */
+/** Returns the routes that mark the requests of a protected app, or no route for a public app. */
 export function protectionMarkerRoutes(siteHandlers: readonly JsonObject[]): JsonObject[] {
   const listed = siteHandlers.find(isProtectedSitesHandler)?.[PROTECTED_SITES_VARIABLE];
   if (listed === undefined) return [];
@@ -28,7 +31,8 @@ export function protectionMarkerRoutes(siteHandlers: readonly JsonObject[]): Jso
     ? [{ handler: 'subroute', routes: addressRoutes(markers, mark('admitted')) }]
     : [];
   const handle = [mark('pending'), ...byAddress];
-  return [sites.includes(EVERY_SITE) ? { handle } : { match: sites.map(matchSite), handle }];
+  if (sites.includes(EVERY_SITE)) return [{ handle }];
+  return [{ handle: [mark('public')] }, { match: sites.map(matchSite), handle }];
 }
 
 /** Whether the handler sets the variable that lists an app's protected sites. */

@@ -179,9 +179,12 @@ it("passes no identity for a password, and leaves the client's other headers alo
   });
 });
 
-it('removes the headers on a public path that the peer admits', async () => {
-  expect(withValue(await received('mixed.test/blog/admin', FORGED), 'forged')).toEqual([]);
-});
+it.each(['mixed.test/', 'mixed.test/blog/admin', 'www.mixed.test'])(
+  'removes the headers on %s, which is public in a protected app',
+  async (site) => {
+    expect(withValue(await received(site, FORGED), 'forged')).toEqual([]);
+  },
+);
 
 it('passes the headers of a client to a public app', async () => {
   expect(withValue(await received('open.test', FORGED), 'forged')).toHaveLength(IDENTITY_HEADERS.length);
