@@ -26,10 +26,11 @@ export const filterAppsForTenant = ({ apps = [] }: AppsReply, view: TenantView):
 });
 
 export const filterNodesForTenant = (
-  { nodes = [], checksProxyLabels }: NodesReply,
+  { nodes = [], checksProxyLabels, checksAddresses }: NodesReply,
   { apps }: TenantView,
 ): NodesReply => ({
   ...(checksProxyLabels && { checksProxyLabels }),
+  ...(checksAddresses && { checksAddresses }),
   nodes: nodes.map(({ name, state, silent, witness }) => ({
     name,
     state,

@@ -7,6 +7,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
+import { assertAddressesSupported } from '../../rpc/address-support.ts';
 import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { applyDurableFlag } from '../apps/durable.ts';
@@ -21,7 +22,6 @@ import type { CliSession } from '../session.ts';
 import { type ProgressOptions, withSlowSteps } from '../show-progress.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 import { reportProtectedSites } from './proxy-labels.ts';
-import { assertAddressesSupported } from './site-access.ts';
 import { type SummaryTextOptions, summaryLines } from './summary-text.ts';
 
 export interface UpOperationFlags extends ConfirmationOptions, RehearsalFlags {
@@ -85,8 +85,7 @@ async function reviewAndDeploy(
   const requestId = options.requestId || randomUUID();
   const request = { ...changes, wait, noStart, acceptDefaults: yes, requestId };
   if (request.protect?.length || request.ignoreLabels?.length) await assertLabelsSupported(session);
-  if (stored && request.protectFrom?.length)
-    await assertAddressesSupported(session, { app: request.app ?? '', from: request.protectFrom, wait });
+  if (request.protectFrom?.length) await assertAddressesSupported(session);
   const needsReview =
     !request.refuseDataRisks && (options.plan || !yes || (stored === undefined && !session.json));
   const planned =
@@ -274,7 +273,10 @@ function planSummaryLines(plan: Plan, { stored, isAdoption, isBrief = false }: S
     `app: ${app}`,
     ...summaryLines(summary, { hasReplica: slave !== '', isNewVolume, isBrief }),
     sanitizeLine(`nodes: ${master} (master), ${slaveText}`),
-    ...(summary.failover ? describeFailover(app, summary.failover) : []),
+    // Without a slave, there is no replica whose lag a failover could lose.
+    ...(summary.failover
+      ? describeFailover(app, slave === '' ? { ...summary.failover, intervalMs: 0 } : summary.failover)
+      : []),
   ];
 }
 

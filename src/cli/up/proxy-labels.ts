@@ -67,14 +67,6 @@ export async function reportProtectedSites(
     throw new CoveyError('failed', `${app} is deployed, but the peer has not protected ${open.join(', ')}.`, {
       hint: `Run ${open.map(commandFor).join(' and ')}.`,
     });
-  if (from.length > 0 && rules.some((rule) => rule.from.length === 0))
-    throw new CoveyError(
-      'failed',
-      `${app} is deployed and requires a sign-in, because the peer is too old for \`--protect-from\`.`,
-      {
-        hint: `Finish the upgrade of the cluster, and run ${sites.map(commandFor).join(' and ')}.`,
-      },
-    );
   if (session.json) return;
   for (const rule of rules) if (rule.from.length > 0) print(`Protected: ${protectionsText([rule])}`);
   const withSignIn = rules.filter((rule) => rule.method === 'sign-in' && rule.from.length === 0);

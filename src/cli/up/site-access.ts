@@ -1,10 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Command, Option } from 'commander';
-import type { ProtectRequest } from '../../generated/covey/v1/ProtectRequest.ts';
 import type { SiteProtection__Output as SiteProtection } from '../../generated/covey/v1/SiteProtection.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
-import { clusterMethods } from '../../rpc/proto.ts';
 import { print, printJson } from '../output.ts';
 import { readSecretValue } from '../secrets/value.ts';
 import type { CliSession } from '../session.ts';
@@ -46,27 +43,6 @@ export async function readSiteAccess(
     return { access: 'password', password: entered.toString() };
   }
   return { access: 'password', password: randomBytes(12).toString('hex') };
-}
-
-/**
- * Plans a valid rule that admits only addresses. A peer of 0.4.0 rejects that as invalid, but would ignore
- * the addresses of any other request.
- * @throws CoveyError `refused` for such a peer, and the errors of `Protect`
- */
-export async function assertAddressesSupported(
-  { connection, signal }: Pick<CliSession, 'connection' | 'signal'>,
-  rule: Pick<ProtectRequest, 'app' | 'site' | 'from' | 'wait'>,
-): Promise<void> {
-  const request = { ...rule, access: 'addresses', planOnly: true };
-  try {
-    await Array.fromAsync(connection.stream(clusterMethods.Protect, request, { signal }));
-  } catch (cause) {
-    if (asCoveyError(cause).code !== 'invalid') throw cause;
-    throw new CoveyError('refused', 'A protection by address needs a newer version of covey on the nodes.', {
-      cause,
-      hint: 'Finish the upgrade of the cluster, and try again.',
-    });
-  }
 }
 
 /** Prints how to sign in, with the password if covey has generated it. */

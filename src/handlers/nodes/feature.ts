@@ -129,6 +129,7 @@ export function nodesHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHan
   return async () => ({
     nodes: nodeRows({ ...clusterHealth(memory), apps: recordedAppsIn(memory.view()) }),
     checksProxyLabels: true,
+    checksAddresses: true,
   });
 }
 

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import type { ProtectRequest__Output as ProtectRequest } from '../../../src/generated/covey/v1/ProtectRequest.ts';
-import { CoveyError } from '../../../src/lib/errors.ts';
 import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
@@ -10,9 +9,8 @@ async function protect(args: string[], { isOld = false } = {}) {
   const changes: ProtectRequest[] = [];
   const peer = await startFakePeer({
     Apps: async () => ({ apps: [{ name: 'shop' }] }),
+    Nodes: async () => ({ checksAddresses: !isOld }),
     async *Protect(request) {
-      if (isOld && request.access === 'addresses')
-        throw new CoveyError('invalid', '"addresses" is not a valid kind of access.');
       if (!request.planOnly) changes.push(request);
       yield { outcome: { app: 'shop' } };
     },

@@ -60,3 +60,10 @@ test.each([
     },
   ]);
 });
+
+test('a rule with addresses is not sent to a peer that would ignore them', async () => {
+  const connection = { call: async () => ({ checksProxyLabels: true }) };
+  const { operations } = createUiSession({ connection: async () => connection, discard: () => undefined });
+  operations.start('Protect', { app: 'shop', access: 'sign-in', from: ['office'] });
+  await expect.poll(() => operations.all.get()[0]?.error).toMatchObject({ code: 'refused' });
+});

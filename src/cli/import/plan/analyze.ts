@@ -2,6 +2,7 @@ import { projectModelSchema } from '../../../app/settings/model.ts';
 import { appNameFrom, assertNewAppName } from '../../../app/settings/name.ts';
 import { defaultDriver } from '../../../config/schema.ts';
 import { CoveyError } from '../../../lib/errors.ts';
+import { assertAddressesSupported } from '../../../rpc/address-support.ts';
 import { assertLabelsSupported } from '../../../rpc/label-support.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { listApps, loadAppSettings } from '../../names/resolve.ts';
@@ -69,6 +70,7 @@ export async function analyzeImport(context: ImportContext, scratch: string): Pr
   const analysis = await analyzeDirectory(source, { ...app, prompt }, signal);
   assertDeployable({ ...analysis, result: { ...analysis.result, dir: importSourceOf(context) } });
   if (flags.protect || analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
+  if (flags.protectFrom) await assertAddressesSupported(session);
   if (flags.rehearse) {
     assertOnlyChosenStorage(analysis.result.summary?.paths ?? [], flags.share ?? []);
     assertOnlyChosenHosts(

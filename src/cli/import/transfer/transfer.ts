@@ -7,7 +7,6 @@ import { runOperationOnPeer } from '../../operate.ts';
 import { countText, printJson } from '../../output.ts';
 import { type OperationResult, showOperationProgress } from '../../show-progress.ts';
 import { nodesOfPlan, printLocalWarnings, printNote } from '../../up/deploy.ts';
-import { reportProtectedSites } from '../../up/proxy-labels.ts';
 import type { ImportContext } from '../context.ts';
 import type { DataCopier } from '../copy/data-copier.ts';
 import { sendImages } from '../copy/send-images.ts';
@@ -44,7 +43,6 @@ export async function createImportedApp(
   const origin = { source: plan.request.import?.source ?? '', rehearsal: flags.rehearse ?? false, images };
   const request = { ...plan.request, ...nodes, import: origin, wait: true };
   await runOperationOnPeer(session, clusterMethods.Up, { ...request, requestId: randomUUID() });
-  if (request.protectFrom) await reportProtectedSites(session, app, request.protect, request.protectFrom);
   return request;
 }
 
