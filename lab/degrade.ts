@@ -6,26 +6,34 @@ import { addressOf, containersLabelled, docker } from './docker.ts';
 import { mustExist } from './machines.ts';
 import { images, label, names } from './settings.ts';
 
-const readScript = (name: string) => readFile(new URL(`degrade/${name}`, import.meta.url), 'utf8');
+export const readScript = (name: string): Promise<string> =>
+  readFile(new URL(`degrade/${name}`, import.meta.url), 'utf8');
 
-/** Runs a condition of `degrade/condition.sh` on a machine, and returns its output. */
+/** Returns the arguments of `docker run` for a condition of `degrade/condition.sh` on a machine. */
+export async function conditionArguments(
+  node: string,
+  ms: number,
+  name: string,
+  args: readonly string[],
+): Promise<string[]> {
+  const machine = `container:${await mustExist(node)}`;
+  return [
+    ...['--label', `${label}=condition`, ...nestingOptions()],
+    ...['--network', machine, '--pid', machine],
+    ...['--cgroupns', 'host', '--volume', '/sys/fs/cgroup:/sys/fs/cgroup:rw'],
+    ...['--entrypoint', 'sh', images.machine, '-c', await readScript('condition.sh'), 'sh'],
+    ...[name, `${ms / 1_000}`, ...args],
+  ];
+}
+
+/** Runs a condition on a machine, and returns its output. */
 async function applyCondition(
   node: string,
   ms: number,
   name: string,
   { args = [], ...options }: { args?: string[]; signal?: AbortSignal } = {},
 ): Promise<string> {
-  const machine = `container:${await mustExist(node)}`;
-  return docker(
-    [
-      ...['run', '--rm', '--label', `${label}=condition`, ...nestingOptions()],
-      ...['--network', machine, '--pid', machine],
-      ...['--cgroupns', 'host', '--volume', '/sys/fs/cgroup:/sys/fs/cgroup:rw'],
-      ...['--entrypoint', 'sh', images.machine, '-c', await readScript('condition.sh'), 'sh'],
-      ...[name, `${ms / 1_000}`, ...args],
-    ],
-    options,
-  );
+  return docker(['run', '--rm', ...(await conditionArguments(node, ms, name, args))], options);
 }
 
 /**

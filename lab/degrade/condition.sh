@@ -155,4 +155,29 @@ delay_packets() {
   wait $!
 }
 
+# tunnel SCRIPT MTU PORT PUBLIC_PORTS ADDRESS=ENDPOINT=DELAY_MS...: SCRIPT is the text of tunnel.pl.
+# eth1 is the machine's link to the internet. It accepts only the tunnel, replies and the PUBLIC_PORTS.
+tunnel() {
+  script=$1 mtu=$2 port=$3 public_ports=$4
+  shift 4
+  prepare_iptables
+  mkdir -p /dev/net
+  [ -e /dev/net/tun ] || mknod /dev/net/tun c 10 200
+  ip tuntap add vpn0 mode tun
+  on_exit 'ip link delete vpn0'
+  ip link set vpn0 mtu "$mtu" txqueuelen 10000 up
+  perl -e "$script" "$seconds" "$port" "$@" &
+  carrier=$!
+  own_address=$(ip -4 -o address show dev eth0 | awk '{ sub("/.*", "", $4); print $4; exit }')
+  for peer in "$@"; do
+    ip route add "${peer%%=*}" dev vpn0 src "$own_address"
+    add_rule PREROUTING -i eth0 -s "${peer%%=*}" -j DROP
+  done
+  add_rule PREROUTING -i eth1 -m conntrack --ctstate NEW -j DROP
+  add_rule PREROUTING -i eth1 -p udp --dport "$port" -j ACCEPT
+  for each in $public_ports; do add_rule PREROUTING -i eth1 -p tcp --dport "$each" -j ACCEPT; done
+  echo ready
+  wait $carrier
+}
+
 "$condition" "$@"
