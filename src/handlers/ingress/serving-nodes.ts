@@ -25,6 +25,8 @@ export interface NodeHealth {
   name: string;
   /** The public addresses. Empty if the node has not reported yet, or if clients cannot reach it. */
   addresses: readonly string[];
+  /** Its only address is its private one in the cluster, because it has no `publicAddresses`. */
+  hasPrivateDefault?: boolean;
   /** A `recovering` or `uncertain` node retains the traffic that it has, but is not added. */
   health: 'serving' | 'recovering' | 'uncertain' | 'down';
   /** Why the node is not `serving`, or has no address. */
@@ -51,20 +53,19 @@ interface Condition {
 export const publicAddressesOf = ({ member, fact }: IngressReport): string[] =>
   (fact?.addresses.length === 0 ? [member.address] : (fact?.addresses ?? [])).map(canonicalAddress);
 
-function isOnlyPublic(report: IngressReport): boolean {
-  const addresses = publicAddressesOf(report);
-  return addresses.length > 0 && !addresses.some(isPrivateAddress);
-}
+/** Whether clients on the internet use these addresses, and no others. */
+export const areOnlyPublic = (addresses: readonly string[]): boolean =>
+  addresses.length > 0 && !addresses.some(isPrivateAddress);
 
-/** A new node has no `publicAddresses` yet, and clients on the internet cannot use its default. */
-function withoutPrivateDefault(node: NodeHealth, { member, fact }: IngressReport): NodeHealth {
-  if (fact?.addresses.length !== 0 || !isPrivateAddress(member.address)) return node;
-  return {
-    ...node,
-    addresses: [],
-    reason: node.reason || 'its address is private, so set `publicAddresses`',
-  };
-}
+const hasPrivateDefault = ({ member, fact }: IngressReport): boolean =>
+  fact?.addresses.length === 0 && isPrivateAddress(member.address);
+
+/** Clients on the internet cannot use the address of a new node, or of one that is only in a VPN. */
+const withoutAddresses = (node: NodeHealth): NodeHealth => ({
+  ...node,
+  addresses: [],
+  reason: node.reason || 'its address is private, and it has no `publicAddresses`',
+});
 
 function conditionOf({ member, isReached, isBroken, fact }: IngressReport, failedProbes: number): Condition {
   if (failedProbes >= FAILED_PROBES_UNTIL_DOWN) return { kind: 'down', reason: 'it is unreachable' };
@@ -120,11 +121,12 @@ export function createHealthTracker(
   }
 
   return (reports) => {
-    const hasPublicClients = reports.some(isOnlyPublic);
+    const hasPublicClients = reports.map(publicAddressesOf).some(areOnlyPublic);
     return Promise.all(
       reports.map(async (report) => {
         const node = await assess(report);
-        return hasPublicClients ? withoutPrivateDefault(node, report) : node;
+        if (!hasPrivateDefault(report)) return node;
+        return hasPublicClients ? withoutAddresses(node) : { ...node, hasPrivateDefault: true };
       }),
     );
   };

@@ -28,6 +28,7 @@ let nodes: IngressNode[];
 let name: string;
 let stop: AbortController;
 const running: Promise<unknown>[] = [];
+let nodeAddresses: { node: string; address: string; isDefault: boolean }[];
 
 useConsul();
 beforeAll(async () => {
@@ -40,6 +41,7 @@ afterAll(async () => {
 });
 beforeEach(() => {
   nodes = [ingressNode(1), ingressNode(2), ingressNode(3)];
+  nodeAddresses = [{ node: 'n1', address: '127.0.0.1', isDefault: true }];
   name = `${crypto.randomUUID()}.covey.test`;
   stop = new AbortController();
 });
@@ -59,7 +61,7 @@ const ingress = {
   refresh: async () => undefined,
   addMethod: () => undefined,
   assertSupported: () => undefined,
-  publicAddresses: () => [{ node: 'n1', address: '127.0.0.1', isDefault: true }],
+  publicAddresses: () => nodeAddresses,
 };
 
 function startPeer(node: string) {
@@ -130,6 +132,14 @@ test('stores nothing for a wrong key or foreign records, and adopts records on r
   expect(await published()).toEqual(ALL);
   expect(`${await dns.query('_covey.covey.test', 'TXT')}`).not.toContain(name);
   expect([...(await kv.list('covey/dns/')), ...(await kv.list('covey/secrets/'))]).toEqual([]);
+}, 60_000);
+
+test('adopts public records without a warning if a public node is in front of private ones', async () => {
+  nodeAddresses.push({ node: 'n2', address: '192.0.2.2', isDefault: false });
+  nodes = [ingressNode(1, { addresses: [] }), ingressNode(2, { addresses: ['192.0.2.2'] })];
+  await dns.update(`update add ${name}. 60 A 192.0.2.1`);
+  expect(await startPeer('n1').set({ adopt: true })).toMatchObject({ warnings: [] });
+  expect(await published()).toEqual(['192.0.2.2']);
 }, 60_000);
 
 test('a writer without Consul changes nothing, and another node replaces it', async () => {

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { IngressNode } from '../serving-nodes.ts';
+import { areOnlyPublic, type IngressNode } from '../serving-nodes.ts';
 import type { DnsZoneState } from './zones.ts';
 
 export type NodeAddress = DnsZoneState['published'][number];
@@ -16,8 +16,10 @@ export function chooseAddresses(
   nodes: readonly IngressNode[],
   published: readonly NodeAddress[],
 ): NodeAddress[] {
-  const candidates = nodes.flatMap(({ name: node, addresses, health, isWithdrawn }) => {
-    if (health === 'down') return [];
+  // A peer that starts while the public nodes are unreachable has no report of their addresses.
+  const hasPublicClients = areOnlyPublic(published.map(({ address }) => address));
+  const candidates = nodes.flatMap(({ name: node, addresses, hasPrivateDefault, health, isWithdrawn }) => {
+    if (health === 'down' || (hasPublicClients && hasPrivateDefault)) return [];
     const current = published.filter((each) => each.node === node).map(({ address }) => address);
     const isPreferred = current.length > 0 || (health === 'serving' && !isWithdrawn);
     const rank = (isWithdrawn ? 2 : 0) + (isPreferred ? 0 : 1);

@@ -9,6 +9,7 @@ import { pollUntil } from '../../../lib/retry.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { type CredentialDeps, loadCredentials, writeWithCredentials } from '../credentials.ts';
 import type { Ingress } from '../ingress.ts';
+import { areOnlyPublic } from '../serving-nodes.ts';
 import type { DnsProvider } from './providers/provider.ts';
 import { describeDns } from './report.ts';
 import { parseZoneName, requestedZoneSettings } from './requested-zone.ts';
@@ -98,10 +99,13 @@ async function checkNames(
         featureFixFor(blocked.reason) ??
         'Use `--adopt` to replace its A and AAAA records. A CNAME record must be deleted first.',
     });
-  const hidden = ingress
-    .publicAddresses()
-    .filter(({ address, isDefault }) => isDefault && isPrivateAddress(address));
-  if (hidden.length === 0) return [];
+  const all = ingress.publicAddresses();
+  const hidden = all.filter(({ address, isDefault }) => isDefault && isPrivateAddress(address));
+  // Next to a public node, these are not published.
+  const hasPublicNode = [...Map.groupBy(all, ({ node }) => node).values()].some((own) =>
+    areOnlyPublic(own.map(({ address }) => address)),
+  );
+  if (hidden.length === 0 || hasPublicNode) return [];
   const nodes = hidden.map(({ node, address }) => `${node} (${address})`).join(', ');
   const hint =
     'To choose the addresses, set `publicAddresses` in /etc/covey/covey.yml on each node, and restart its peer.';

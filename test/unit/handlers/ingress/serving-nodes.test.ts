@@ -60,4 +60,5 @@ test.each([
   ]);
   expect(node).toMatchObject({ health: 'serving', addresses: expected });
   expect(node?.reason.includes('publicAddresses')).toBe(expected.length === 0);
+  expect(node?.hasPrivateDefault ?? false).toBe(own.length === 0 && expected.length > 0);
 });

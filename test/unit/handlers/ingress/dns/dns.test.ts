@@ -53,6 +53,18 @@ test.each<[string, Partial<IngressNode>, Partial<IngressNode>, number[]]>([
 });
 
 test.each([
+  ['leaves a public address in place', [{ node: 'n1', address: '203.0.113.1' }], []],
+  ['replaces a private address', published(1), published(2)],
+  ['is the first address', [], published(2)],
+])('if only a node with a private default address serves, it %s', (_, before, expected) => {
+  const nodes = [
+    ingressNode(1, { health: 'down', addresses: [] }),
+    ingressNode(2, { hasPrivateDefault: true }),
+  ];
+  expect(chooseAddresses(nodes, before)).toEqual(expected);
+});
+
+test.each([
   ['does not own', recordsOf([], ['127.0.0.9']), []],
   ['another covey cluster', recordsOf(['other'], []), []],
   ['CNAME', recordsOf([], ['b.covey.test'], 'CNAME'), [name]],
