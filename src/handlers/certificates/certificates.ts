@@ -15,13 +15,13 @@ import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import type { JobKind } from '../job.ts';
 import { type CertificateCopyDeps, certificateCopyJobs } from './certificate-copy-jobs.ts';
 import { type CERTIFICATE_COPY_TIMES_MS, createCertificateCopySchedule } from './copy-schedule.ts';
+import { createDnsOrders, type DnsOrders } from './dns-orders/dns-orders.ts';
+import type { DnsOrderDeps } from './dns-orders/order.ts';
+import type { ChallengeZone } from './dns-orders/zones.ts';
 import { type CertificateClient, createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
 import { createCertificateReissuer } from './reissue.ts';
 import { type RootFingerprints, readRootFingerprints, runInternalRootSync } from './root.ts';
-import type { WildcardOrderDeps } from './wildcards/order.ts';
-import { createWildcardCertificates, type WildcardCertificates } from './wildcards/wildcards.ts';
-import type { ChallengeZone } from './wildcards/zones.ts';
 
 /**
  * Manages the site certificates in this node's Caddy storage and exchanges them with other nodes.
@@ -31,7 +31,7 @@ export interface SiteCertificates {
   take: CopyCertificatesFromNode;
   /** Returns the root CA fingerprints of this node and of the cluster. Undefined without TLS. */
   roots: ((signal: AbortSignal) => Promise<RootFingerprints>) | undefined;
-  wildcards: WildcardCertificates;
+  dnsOrders: DnsOrders;
   /** The jobs that copy certificates from masters, if TLS is on, and that order wildcard ones. */
   jobKinds: JobKind[];
   run(signal: AbortSignal): Promise<void>;
@@ -42,7 +42,7 @@ export function createSiteCertificates(
     config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'certificates' | 'witness'>;
     acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
-    tenantDomains: WildcardOrderDeps['tenantDomains'];
+    tenantDomains: DnsOrderDeps['tenantDomains'];
     isWaiting: NonNullable<CertificateCopyDeps['isWaiting']>;
     /** False without TLS, in which case this node neither sends nor requests private keys. */
     encrypted: boolean;
@@ -58,7 +58,7 @@ export function createSiteCertificates(
   const storage = openCaddyStorage(config.caddyStorage);
   const client = createCertificateClient(deps);
   const take = createCertificateFetcher({ storage, client });
-  const wildcards = createWildcardCertificates({
+  const dnsOrders = createDnsOrders({
     config,
     acme: deps.acme,
     kv,
@@ -74,7 +74,7 @@ export function createSiteCertificates(
   const copyJobs = certificateCopyJobs({
     node,
     fetchCertificates: take,
-    issuedAt: wildcards.issuedAt,
+    issuedAt: dnsOrders.issuedAt,
     isWaiting: deps.isWaiting,
     reload,
     logger,
@@ -84,11 +84,11 @@ export function createSiteCertificates(
     ? []
     : [outageCertificateJobs({ node, client, cache: proxies.outageCertificates, logger })];
   return {
-    wildcards,
+    dnsOrders,
     here: { storage, encrypted },
     take,
     roots: encrypted ? (signal) => readRootFingerprints({ kv, storage }, signal) : undefined,
-    jobKinds: encrypted ? [copyJobs, ...outageJobs, wildcards.jobKind] : [wildcards.jobKind],
+    jobKinds: encrypted ? [copyJobs, ...outageJobs, dnsOrders.jobKind] : [dnsOrders.jobKind],
     run: async (signal) => {
       await storage
         .sweep()

@@ -10,10 +10,11 @@ import type { Core, Feature } from '../feature.ts';
 import type { IngressFeature } from '../ingress/index.ts';
 import { loadTenantLimits } from '../tenants/index.ts';
 import { createSiteCertificates, type SiteCertificates } from './certificates.ts';
+import { type ChallengeZone, createChallengeZone } from './dns-orders/zones.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
 import { createFirstOrders } from './orders/orders.ts';
 import { checkReadiness, type ReadinessDeps } from './orders/readiness.ts';
-import { certificateProblemSource, wildcardCertificateProblems } from './problems.ts';
+import { certificateProblemSource, dnsOrderProblems } from './problems.ts';
 import { runCertificateRenewal, tlsPathsOf } from './renewal.ts';
 import {
   retryCertificatesHandler,
@@ -23,7 +24,6 @@ import {
 } from './report.ts';
 import { CERTIFICATE_ACCESS_RULES } from './rules.ts';
 import { probeServedCertificate } from './served.ts';
-import { type ChallengeZone, createChallengeZone } from './wildcards/zones.ts';
 
 export interface CertificatesFeature extends Feature, Pick<SiteCertificates, 'roots'> {
   storage: SiteCertificates['here']['storage'];
@@ -55,7 +55,7 @@ export function certificatesFeature(
     proxies,
     logger,
   });
-  const { orders } = sites.wildcards;
+  const { orders } = sites.dnsOrders;
   const readiness: ReadinessDeps = {
     arrivalId: proxies.orders.arrivalId,
     clusterAddresses: () =>
@@ -80,7 +80,7 @@ export function certificatesFeature(
   const firstOrders = createFirstOrders({
     gate: proxies.orders,
     check: (host, signal) => checkReadiness(readiness, host, signal),
-    isWildcardIssued: (wildcard) => sites.wildcards.issuedAt(wildcard) !== undefined,
+    isWildcardIssued: (wildcard) => sites.dnsOrders.issuedAt(wildcard) !== undefined,
     publish: (waiting) => gossip.publish('order', new Map(waiting.map((order) => [order.host, order]))),
     logger,
   });
@@ -117,11 +117,8 @@ export function certificatesFeature(
         ),
       'site certificates': sites.run,
       'first certificate orders': firstOrders.run,
-      'wildcard certificate orders': sites.wildcards.watch,
+      'wildcard certificate orders': sites.dnsOrders.watch,
     },
-    problems: (status) => [
-      ...certificateProblemSource(status),
-      wildcardCertificateProblems(orders(status.view)),
-    ],
+    problems: (status) => [...certificateProblemSource(status), dnsOrderProblems(orders(status.view))],
   };
 }

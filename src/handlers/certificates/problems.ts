@@ -5,9 +5,9 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { Fact } from '../../observed/facts.ts';
 import type { ProblemSource } from '../feature.ts';
+import type { DnsOrder } from './dns-orders/dns-orders.ts';
+import type { DnsOrderFailure } from './dns-orders/state.ts';
 import { tlsHostsOf } from './tls-hosts.ts';
-import type { WildcardFailure } from './wildcards/state.ts';
-import type { WildcardOrder } from './wildcards/wildcards.ts';
 
 /** Returns a problem for each site certificate that its master reports as missing or overdue. */
 export function siteCertificateProblems(
@@ -79,7 +79,7 @@ export const certificateProblemSource: ProblemSource = (cluster) => {
   return [problems, waitingForDnsNotices(cluster, problems)];
 };
 
-const WILDCARD_FAILURES: Readonly<Record<WildcardFailure['cause'], string>> = {
+const WILDCARD_FAILURES: Readonly<Record<DnsOrderFailure['cause'], string>> = {
   'not-allowed': "the app's owner may not use that domain",
   'parent-wildcard': 'the wildcard needs DNS records of its own',
   provider: 'a request to the DNS provider failed',
@@ -89,11 +89,7 @@ const WILDCARD_FAILURES: Readonly<Record<WildcardFailure['cause'], string>> = {
 };
 
 /** Describes the last failure in words that a tenant may see. Returns undefined if there is none. */
-export function wildcardFailureText({
-  app,
-  host,
-  state: { failure, issued },
-}: WildcardOrder): string | undefined {
+export function dnsOrderFailureText({ app, host, state: { failure, issued } }: DnsOrder): string | undefined {
   const action = issued.length > 0 ? 'renew' : 'obtain';
   return (
     failure &&
@@ -102,10 +98,10 @@ export function wildcardFailureText({
 }
 
 /** Returns a problem for each wildcard whose last order failed. */
-export function wildcardCertificateProblems(orders: readonly WildcardOrder[]): Problem[] {
+export function dnsOrderProblems(orders: readonly DnsOrder[]): Problem[] {
   return orders.flatMap((order) => {
     const { app, master: node, host: subject } = order;
-    const message = wildcardFailureText(order);
+    const message = dnsOrderFailureText(order);
     const fix = `Run \`covey domain certificates ${app}\` for details.`;
     return message ? [statusProblem('certificate-order-failed', { app, node, subject, message, fix })] : [];
   });

@@ -9,15 +9,14 @@ import { problemText } from '../../lib/problem.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { isWildcardHost, probeHostOf } from '../../render/wildcards.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { DnsOrder, DnsOrders } from './dns-orders/dns-orders.ts';
+import { dnsOrderKey, ORDER_TIMEOUT_MS, parseDnsOrderState } from './dns-orders/state.ts';
 import type { FirstOrders } from './orders/orders.ts';
-import { describeWaitingOrder, siteCertificateProblems, wildcardFailureText } from './problems.ts';
+import { describeWaitingOrder, dnsOrderFailureText, siteCertificateProblems } from './problems.ts';
 import type { ServedCertificate } from './served.ts';
 import { type TlsHost, tlsHostsOf } from './tls-hosts.ts';
-import { ORDER_TIMEOUT_MS, parseWildcardOrderState, wildcardOrderKey } from './wildcards/state.ts';
-import type { WildcardCertificates, WildcardOrder } from './wildcards/wildcards.ts';
 
-type ReportDeps = Pick<ClusterContext, 'kv' | 'peer' | 'memory' | 'timeouts'> &
-  Pick<WildcardCertificates, 'orders'>;
+type ReportDeps = Pick<ClusterContext, 'kv' | 'peer' | 'memory' | 'timeouts'> & Pick<DnsOrders, 'orders'>;
 
 /** Returns one app, or all apps for an empty name. Errors: `not-found`. */
 function selectApps(view: ClusterView, app: string): readonly RecordedApp[] {
@@ -86,7 +85,7 @@ export function siteCertificatesHandler({
         if (obstacle) return { ...site, issuer, expiresAt: 0, ...obstacle };
         const order = wildcards.find((each) => each.app === name && each.host === host);
         const fault = faults.find((each) => each.app === name && each.subject === host);
-        const problem = fault ? problemText(fault) : ((order && wildcardFailureText(order)) ?? '');
+        const problem = fault ? problemText(fault) : ((order && dnsOrderFailureText(order)) ?? '');
         const state = stateOf(until, problem !== '', isOnDemand && order === undefined);
         return { ...site, issuer, expiresAt: until, state, problem, ...(order && orderFields(order)) };
       }),
@@ -111,7 +110,7 @@ function waitingFields(app: string, order: Fact<'order'>): CertificateStatus | u
   return { state: 'waiting-for-dns', problem: `${texts.message} ${texts.fix}`, ...fields };
 }
 
-function orderFields({ state: { failure, retryAt, isOrdering } }: WildcardOrder): CertificateStatus {
+function orderFields({ state: { failure, retryAt, isOrdering } }: DnsOrder): CertificateStatus {
   return { dnsChallenge: true, detail: failure?.detail ?? '', retryAt: isOrdering ? 0 : retryAt };
 }
 
@@ -136,8 +135,8 @@ export function retryCertificatesHandler({
     const rateLimited: string[] = [];
     const apps = selectApps(memory.view(), app);
     for (const host of new Set(orders({ apps }).map((each) => each.host))) {
-      const entry = await kv.get(wildcardOrderKey(host), { signal, consistent: true });
-      const state = parseWildcardOrderState(entry);
+      const entry = await kv.get(dnsOrderKey(host), { signal, consistent: true });
+      const state = parseDnsOrderState(entry);
       const isRunning = state.isOrdering && Date.now() < state.attemptAt + ORDER_TIMEOUT_MS;
       if (entry === undefined || state.retryAt === 0 || isRunning) continue;
       if (state.failure?.cause === 'rate-limit') rateLimited.push(host);

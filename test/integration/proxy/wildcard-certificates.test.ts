@@ -5,15 +5,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import {
-  ensureWildcardCertificate,
-  type WildcardOrderDeps,
-} from '../../../src/handlers/certificates/wildcards/order.ts';
-import { waitForTextRecord } from '../../../src/handlers/certificates/wildcards/propagation.ts';
-import {
-  parseWildcardOrderState,
-  wildcardOrderKey,
-} from '../../../src/handlers/certificates/wildcards/state.ts';
-import { createChallengeZone } from '../../../src/handlers/certificates/wildcards/zones.ts';
+  type DnsOrderDeps,
+  ensureDnsCertificate,
+} from '../../../src/handlers/certificates/dns-orders/order.ts';
+import { waitForTextRecord } from '../../../src/handlers/certificates/dns-orders/propagation.ts';
+import { dnsOrderKey, parseDnsOrderState } from '../../../src/handlers/certificates/dns-orders/state.ts';
+import { createChallengeZone } from '../../../src/handlers/certificates/dns-orders/zones.ts';
 import { createHookProvider } from '../../../src/handlers/ingress/dns/providers/hook.ts';
 import type { DnsProvider } from '../../../src/handlers/ingress/dns/providers/provider.ts';
 import {
@@ -91,7 +88,7 @@ async function ensure(
   host: string,
   { provider = dns.provider, now = Date.now, nameServers = [dns.server], until = signal } = {},
 ) {
-  const deps: WildcardOrderDeps = {
+  const deps: DnsOrderDeps = {
     config: { node: 'n1', state, acme: { ca: ca.directory, caRoot: ca.serverRoot, nameServers } },
     kv,
     storage,
@@ -101,12 +98,12 @@ async function ensure(
     logger,
     now,
   };
-  await ensureWildcardCertificate(
+  await ensureDnsCertificate(
     deps,
     { app: 'shop', master: 'n1', owner: undefined, host, zone: zoneWith(provider) },
     until,
   );
-  return parseWildcardOrderState(await kv.get(wildcardOrderKey(host)));
+  return parseDnsOrderState(await kv.get(dnsOrderKey(host)));
 }
 
 const visit = (label = 'a', root = ca.root) => node.visitTls(SHOP.replace('*', label), [root]);

@@ -1,8 +1,8 @@
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import { type BackoffRange, backoffDelay } from '../../../lib/retry.ts';
 import type { OrderAttempt } from '../../../proxy/certificates/order-gate.ts';
-import { parseRateLimit } from '../wildcards/lego.ts';
-import { CA_LIMIT_PERIOD_MS, RATE_LIMIT_WAIT_MS } from '../wildcards/state.ts';
+import { parseRateLimit } from '../dns-orders/lego.ts';
+import { CA_LIMIT_PERIOD_MS, RATE_LIMIT_WAIT_MS } from '../dns-orders/state.ts';
 import { CONFIDENCE, type Readiness } from './readiness.ts';
 
 /** The checks can be wrong, for example with split-horizon DNS, so no host waits longer. */

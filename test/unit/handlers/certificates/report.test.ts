@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
+import { dnsOrderSitesOf } from '../../../../src/handlers/certificates/dns-orders/sites.ts';
+import { dnsOrderKey, parseDnsOrderState } from '../../../../src/handlers/certificates/dns-orders/state.ts';
+import type { ChallengeZone } from '../../../../src/handlers/certificates/dns-orders/zones.ts';
 import {
   certificateProblemSource,
-  wildcardCertificateProblems,
+  dnsOrderProblems,
 } from '../../../../src/handlers/certificates/problems.ts';
 import {
   retryCertificatesHandler,
@@ -9,12 +12,6 @@ import {
   servedCertificatesHandler,
   siteCertificatesHandler,
 } from '../../../../src/handlers/certificates/report.ts';
-import { wildcardSitesOf } from '../../../../src/handlers/certificates/wildcards/sites.ts';
-import {
-  parseWildcardOrderState,
-  wildcardOrderKey,
-} from '../../../../src/handlers/certificates/wildcards/state.ts';
-import type { ChallengeZone } from '../../../../src/handlers/certificates/wildcards/zones.ts';
 import { DAY_MS } from '../../../../src/lib/durations.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
@@ -42,7 +39,7 @@ function setUp(): Parameters<typeof siteCertificatesHandler>[0] {
   const kv = fakeKv();
   const fail = (host: string, cause: string) =>
     kv.write(
-      wildcardOrderKey(host),
+      dnsOrderKey(host),
       JSON.stringify({ retryAt: tomorrow, failure: { cause, detail: 'hook output' } }),
     );
   fail('*.a.example.com', 'rate-limit');
@@ -62,10 +59,10 @@ function setUp(): Parameters<typeof siteCertificatesHandler>[0] {
         node === 'n1' ? served({ app }, call) : Promise.reject(new CoveyError('unavailable', 'No route.')),
     }),
     orders: (view) =>
-      wildcardSitesOf(view, [{ name: 'example.com' } as ChallengeZone], false).map((site) => ({
+      dnsOrderSitesOf(view, [{ name: 'example.com' } as ChallengeZone], false).map((site) => ({
         ...site,
         index: 0,
-        state: parseWildcardOrderState(kv.entries.get(wildcardOrderKey(site.host))),
+        state: parseDnsOrderState(kv.entries.get(dnsOrderKey(site.host))),
       })),
   };
 }
@@ -99,7 +96,7 @@ it('a retry cancels a backoff, but not a rate limit', async () => {
 
 it("a failed order is a status problem of its app, without the provider's output", () => {
   const { orders, memory } = setUp();
-  const problems = wildcardCertificateProblems(orders(memory.view()));
+  const problems = dnsOrderProblems(orders(memory.view()));
   expect(problems).toMatchObject([
     { reason: 'certificate-order-failed', app: 'shop', subject: '*.a.example.com' },
     { message: expect.stringContaining('DNS provider') },

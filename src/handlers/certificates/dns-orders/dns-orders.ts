@@ -5,14 +5,14 @@ import { HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import type { BackoffRange } from '../../../lib/retry.ts';
 import { createWatched, type Watched } from '../../../lib/watched.ts';
 import type { JobKind, ScheduledJob } from '../../job.ts';
-import { ensureWildcardCertificate, type WildcardOrderDeps } from './order.ts';
-import { type WildcardSite, wildcardSitesOf } from './sites.ts';
+import { type DnsOrderDeps, ensureDnsCertificate } from './order.ts';
+import { type DnsOrderSite, dnsOrderSitesOf } from './sites.ts';
 import {
   CA_LIMIT_PERIOD_MS,
-  parseWildcardOrderState,
-  type WildcardOrderState,
-  wildcardOfOrderKey,
-  wildcardOrderKey,
+  type DnsOrderState,
+  dnsOrderKey,
+  hostOfDnsOrderKey,
+  parseDnsOrderState,
 } from './state.ts';
 import { type ChallengeZone, challengeNameOf, challengeZoneOf } from './zones.ts';
 
@@ -23,32 +23,32 @@ const RECHECK_MS = 10 * MINUTE_MS;
 const JOB_RETRY: BackoffRange = { first: 5_000, longest: 5 * MINUTE_MS };
 
 interface StoredState {
-  state: WildcardOrderState;
+  state: DnsOrderState;
   /** The modify index of the key, or 0 if it does not exist. */
   index: number;
 }
 
-export type WildcardOrder = WildcardSite & StoredState;
+export type DnsOrder = DnsOrderSite & StoredState;
 
 /** Obtains and renews the wildcard certificates of the apps whose master this node is. */
-export interface WildcardCertificates {
+export interface DnsOrders {
   jobKind: JobKind;
   /** Returns the wildcards of all nodes, each with the cached state of its orders. */
-  orders(view: { apps: readonly ViewedApp[] }): WildcardOrder[];
+  orders(view: { apps: readonly ViewedApp[] }): DnsOrder[];
   /** Returns when a node last obtained a certificate for a host, or undefined if none has. */
   issuedAt(host: string): number | undefined;
   /** Keeps the cached states current, until the signal aborts. */
   watch(signal: AbortSignal): Promise<void>;
 }
 
-export function createWildcardCertificates(
-  deps: Omit<WildcardOrderDeps, 'config'> & {
+export function createDnsOrders(
+  deps: Omit<DnsOrderDeps, 'config'> & {
     config: Pick<Config, 'node' | 'state'>;
     acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
     internalCa: boolean;
   },
-): WildcardCertificates {
+): DnsOrders {
   const { config, acme, kv, zones, internalCa, now } = deps;
   let states = new Map<string, StoredState>();
   /** The next check of each wildcard. It applies only while `inputs` stays the same. */
@@ -57,13 +57,13 @@ export function createWildcardCertificates(
   acme.subscribe(() => changed.set());
   zones.subscribe(() => changed.set());
 
-  const orders: WildcardCertificates['orders'] = (view) =>
-    wildcardSitesOf(view, zones.get(), internalCa).map((site) => ({
+  const orders: DnsOrders['orders'] = (view) =>
+    dnsOrderSitesOf(view, zones.get(), internalCa).map((site) => ({
       ...site,
-      ...(states.get(site.host) ?? { state: parseWildcardOrderState(undefined), index: 0 }),
+      ...(states.get(site.host) ?? { state: parseDnsOrderState(undefined), index: 0 }),
     }));
 
-  function orderJob(order: WildcardOrder): ScheduledJob {
+  function orderJob(order: DnsOrder): ScheduledJob {
     const { app, host, zone, index } = order;
     const inputs = JSON.stringify([app, zone.version, index, acme.get()]);
     const check = checks.get(host);
@@ -76,7 +76,7 @@ export function createWildcardCertificates(
       run: async (signal) => {
         // An order uses the same settings from start to finish.
         const current = { ...deps, config: { ...config, acme: acme.get() } };
-        const next = await ensureWildcardCertificate(current, order, signal);
+        const next = await ensureDnsCertificate(current, order, signal);
         checks.set(host, { inputs, due: Math.min(next, now() + RECHECK_MS) });
         return 'done';
       },
@@ -93,7 +93,7 @@ export function createWildcardCertificates(
       runsToCompletion: true,
       run: async (signal) => {
         // Every node has this job. Only the one that removes the key changes the zone.
-        const isRemoved = await kv.remove(wildcardOrderKey(host), index, signal);
+        const isRemoved = await kv.remove(dnsOrderKey(host), index, signal);
         const zone = isRemoved ? challengeZoneOf(host, zones.get()) : undefined;
         for (const value of state.challenges) await zone?.removeText(challengeNameOf(host), value, signal);
         return 'later'; // The job is listed until the watch reports the removal.
@@ -126,8 +126,8 @@ export function createWildcardCertificates(
       for await (const { entries } of kv.watch(WILDCARD_ORDER_PREFIX, signal)) {
         states = new Map(
           entries.map((entry) => [
-            wildcardOfOrderKey(entry.key),
-            { state: parseWildcardOrderState(entry), index: entry.modifyIndex },
+            hostOfDnsOrderKey(entry.key),
+            { state: parseDnsOrderState(entry), index: entry.modifyIndex },
           ]),
         );
         changed.set();

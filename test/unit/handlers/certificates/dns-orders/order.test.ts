@@ -2,17 +2,17 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { LegoOrder } from '../../../../../src/handlers/certificates/wildcards/lego.ts';
+import { createDnsOrders } from '../../../../../src/handlers/certificates/dns-orders/dns-orders.ts';
+import type { LegoOrder } from '../../../../../src/handlers/certificates/dns-orders/lego.ts';
 import {
-  ensureWildcardCertificate,
-  type WildcardOrderDeps,
-} from '../../../../../src/handlers/certificates/wildcards/order.ts';
-import type { WildcardSite } from '../../../../../src/handlers/certificates/wildcards/sites.ts';
+  type DnsOrderDeps,
+  ensureDnsCertificate,
+} from '../../../../../src/handlers/certificates/dns-orders/order.ts';
+import type { DnsOrderSite } from '../../../../../src/handlers/certificates/dns-orders/sites.ts';
 import {
-  parseWildcardOrderState,
-  wildcardOrderKey,
-} from '../../../../../src/handlers/certificates/wildcards/state.ts';
-import { createWildcardCertificates } from '../../../../../src/handlers/certificates/wildcards/wildcards.ts';
+  dnsOrderKey,
+  parseDnsOrderState,
+} from '../../../../../src/handlers/certificates/dns-orders/state.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../../src/lib/durations.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
@@ -41,9 +41,9 @@ async function setUp() {
     addText: vi.fn(),
     removeText: vi.fn(),
   };
-  const site: WildcardSite = { app: 'shop', master: 'n1', owner: undefined, host: HOST, zone };
+  const site: DnsOrderSite = { app: 'shop', master: 'n1', owner: undefined, host: HOST, zone };
   const storageOf = (node: string) => openCaddyStorage(join(dir, node));
-  const depsOf = (node: string): WildcardOrderDeps => ({
+  const depsOf = (node: string): DnsOrderDeps => ({
     config: { node, state: dir, acme: { ca: 'https://127.0.0.1:9/dir', nameServers: ['127.0.0.1:9'] } },
     kv,
     storage: storageOf(node),
@@ -68,8 +68,8 @@ async function setUp() {
     site,
     depsOf,
     ensure: (node = 'n1', signal = new AbortController().signal) =>
-      ensureWildcardCertificate(depsOf(node), site, signal),
-    state: () => parseWildcardOrderState(kv.entries.get(wildcardOrderKey(HOST))),
+      ensureDnsCertificate(depsOf(node), site, signal),
+    state: () => parseDnsOrderState(kv.entries.get(dnsOrderKey(HOST))),
     stored: (node: string) => storageOf(node).certificates([HOST]),
     loseStorage: () => rm(join(dir, 'n1'), { recursive: true, force: true }),
   };
@@ -218,7 +218,7 @@ it('an interrupted order removes its TXT record and is not reported as a failure
 
 it('an unreadable state in Consul does not prevent an order', async () => {
   const { ensure, kv, stored } = await setUp();
-  kv.write(wildcardOrderKey(HOST), '{');
+  kv.write(dnsOrderKey(HOST), '{');
   await ensure();
   expect(await stored('n1')).toHaveLength(1);
 });
@@ -229,7 +229,7 @@ it('only the master has a job, which renews when due, and the state of an unused
   kv.watch = async function* (prefix) {
     yield { index: 1, entries: await kv.list(prefix) };
   };
-  const wildcards = createWildcardCertificates({
+  const wildcards = createDnsOrders({
     ...depsOf('n1'),
     acme: createWatched(depsOf('n1').config.acme),
     zones: createWatched([zone]),

@@ -30,7 +30,7 @@ const failureSchema = z.object({
   /** May name servers and quote a hook's output, so tenants do not see it. */
   detail: z.string(),
 });
-export type WildcardFailure = z.output<typeof failureSchema>;
+export type DnsOrderFailure = z.output<typeof failureSchema>;
 
 /** Times are in Unix milliseconds. */
 const stateSchema = z.object({
@@ -53,24 +53,24 @@ const stateSchema = z.object({
 });
 
 /** The orders for one wildcard. They are in Consul, so that limits survive restarts and moves. */
-export type WildcardOrderState = z.output<typeof stateSchema>;
+export type DnsOrderState = z.output<typeof stateSchema>;
 
-export const wildcardOrderKey = (wildcard: string): string => WILDCARD_ORDER_PREFIX + wildcard.slice(2);
-export const wildcardOfOrderKey = (key: string): string => `*.${key.slice(WILDCARD_ORDER_PREFIX.length)}`;
+export const dnsOrderKey = (wildcard: string): string => WILDCARD_ORDER_PREFIX + wildcard.slice(2);
+export const hostOfDnsOrderKey = (key: string): string => `*.${key.slice(WILDCARD_ORDER_PREFIX.length)}`;
 
 /** An unreadable value is treated as missing, because it must not prevent a renewal. */
-export const parseWildcardOrderState = (entry: KvEntry | undefined): WildcardOrderState =>
+export const parseDnsOrderState = (entry: KvEntry | undefined): DnsOrderState =>
   (entry && readJson(entry.value, stateSchema)) ?? stateSchema.parse({});
 
 /** Returns when a node may order. A change of its settings cancels the backoff, but no rate limit. */
-export function earliestOrderTime(state: WildcardOrderState, node: string, settings: string): number {
+export function earliestOrderTime(state: DnsOrderState, node: string, settings: string): number {
   if (state.node !== node)
     return Math.max(state.retryAt, state.isOrdering ? state.attemptAt + ORDER_TIMEOUT_MS : 0);
   return state.settings !== settings && state.failure?.cause !== 'rate-limit' ? 0 : state.retryAt;
 }
 
 /** Returns until when too many certificates that need no renewal exist, or 0. They were lost. */
-export function duplicateLimitEnd({ issued }: WildcardOrderState, issuer: string): number {
+export function duplicateLimitEnd({ issued }: DnsOrderState, issuer: string): number {
   const ends = issued
     .filter((each) => each.issuer === issuer)
     .map(({ at, renewAt }) => Math.min(renewAt, at + CA_LIMIT_PERIOD_MS));
@@ -79,11 +79,11 @@ export function duplicateLimitEnd({ issued }: WildcardOrderState, issuer: string
 
 /** Starts the backoff in advance, so that a peer that dies during each order also waits. */
 export function withAttempt(
-  state: WildcardOrderState,
+  state: DnsOrderState,
   node: string,
   settings: string,
   now: number,
-): WildcardOrderState {
+): DnsOrderState {
   const hasNewSettings = state.node === node && state.settings !== settings;
   const attempts = (hasNewSettings ? 0 : state.attempts) + 1;
   const retryAt = now + backoffDelay(attempts, ORDER_BACKOFF);
@@ -92,11 +92,11 @@ export function withAttempt(
 
 /** @param retryAfter the end of a rate limit, if it is known */
 export function withOrderFailure(
-  state: WildcardOrderState,
-  failure: WildcardFailure,
+  state: DnsOrderState,
+  failure: DnsOrderFailure,
   now: number,
   retryAfter = now + RATE_LIMIT_WAIT_MS,
-): WildcardOrderState {
+): DnsOrderState {
   const limitEnd = failure.cause === 'rate-limit' ? Math.min(retryAfter, now + CA_LIMIT_PERIOD_MS) : 0;
   const backoff = failure.cause === 'parent-wildcard' ? MISSING_RECORDS_BACKOFF : ORDER_BACKOFF;
   const retryAt = Math.max(limitEnd, now + backoffDelay(state.attempts, backoff));
@@ -104,9 +104,9 @@ export function withOrderFailure(
 }
 
 export function withIssuedCertificate(
-  state: WildcardOrderState,
-  certificate: WildcardOrderState['issued'][number],
-): WildcardOrderState {
+  state: DnsOrderState,
+  certificate: DnsOrderState['issued'][number],
+): DnsOrderState {
   const issued = [...state.issued, certificate].slice(-MAX_DUPLICATES);
   return { ...state, isOrdering: false, attempts: 0, retryAt: 0, failure: undefined, issued };
 }

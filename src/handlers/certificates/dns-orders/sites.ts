@@ -5,7 +5,7 @@ import { tlsHostsOf } from '../tls-hosts.ts';
 import { type ChallengeZone, challengeZoneOf } from './zones.ts';
 
 /** A wildcard of an app for which its master orders a certificate. */
-export interface WildcardSite {
+export interface DnsOrderSite {
   app: string;
   master: string;
   /** The tenant who owns the app. */
@@ -18,11 +18,11 @@ export interface WildcardSite {
 const ORDERABLE_WILDCARD = /^\*(?:\.[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?){2,}$/;
 
 /** Returns the HTTPS wildcards that are in one of the zones and have no other certificate source. */
-export function wildcardSitesOf(
+export function dnsOrderSitesOf(
   view: { apps: readonly ViewedApp[] },
   zones: readonly ChallengeZone[],
   internalCa: boolean,
-): WildcardSite[] {
+): DnsOrderSite[] {
   return appsWithWildcardIn(view).flatMap(({ name: app, record }) =>
     tlsHostsOf(record).flatMap(({ host, directives }) => {
       const zone = ORDERABLE_WILDCARD.test(host) ? challengeZoneOf(host, zones) : undefined;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { readApp } from '../../../../../src/cluster/view.ts';
-import { findNameServers } from '../../../../../src/handlers/certificates/wildcards/propagation.ts';
-import { wildcardSitesOf } from '../../../../../src/handlers/certificates/wildcards/sites.ts';
-import type { ChallengeZone } from '../../../../../src/handlers/certificates/wildcards/zones.ts';
+import { findNameServers } from '../../../../../src/handlers/certificates/dns-orders/propagation.ts';
+import { dnsOrderSitesOf } from '../../../../../src/handlers/certificates/dns-orders/sites.ts';
+import type { ChallengeZone } from '../../../../../src/handlers/certificates/dns-orders/zones.ts';
 import { renderCaddyPart, WILDCARD_CERTIFICATE_VARIABLE } from '../../../../../src/render/caddy.ts';
 import { recordOnFirstNode } from '../../../../support/records.ts';
 
@@ -11,7 +11,7 @@ const zones = [{ name: 'example.com' }, { name: 'eu.example.com' }] as Challenge
 function zonesOf(caddyfile: string, internalCa = false): string[] {
   const record = { ...recordOnFirstNode('shop'), domains: ['*.example.com'], caddyfile };
   const apps = [readApp('shop', JSON.stringify(record), 1)];
-  return wildcardSitesOf({ apps }, zones, internalCa).map(({ zone }) => zone.name);
+  return dnsOrderSitesOf({ apps }, zones, internalCa).map(({ zone }) => zone.name);
 }
 
 it.each([

@@ -14,22 +14,22 @@ import { assertCaddyStorageMounted } from '../fetch.ts';
 import { DEFAULT_RENEWAL_RATIO } from '../tls-hosts.ts';
 import { orderWithLego, parseRateLimit } from './lego.ts';
 import { findNameServers, waitForTextRecord } from './propagation.ts';
-import type { WildcardSite } from './sites.ts';
+import type { DnsOrderSite } from './sites.ts';
 import {
+  type DnsOrderFailure,
+  type DnsOrderState,
+  dnsOrderKey,
   duplicateLimitEnd,
   earliestOrderTime,
   ORDER_TIMEOUT_MS,
-  parseWildcardOrderState,
-  type WildcardFailure,
-  type WildcardOrderState,
-  wildcardOrderKey,
+  parseDnsOrderState,
   withAttempt,
   withIssuedCertificate,
   withOrderFailure,
 } from './state.ts';
 import { challengeNameOf } from './zones.ts';
 
-export interface WildcardOrderDeps extends Pick<ClusterContext, 'logger' | 'kv'> {
+export interface DnsOrderDeps extends Pick<ClusterContext, 'logger' | 'kv'> {
   config: Pick<Config, 'node' | 'state' | 'acme'>;
   storage: Pick<CaddyStorage, 'isAccessible' | 'certificate' | 'store'>;
   fetchCertificates: CopyCertificatesFromNode;
@@ -49,12 +49,12 @@ const MAX_LEFTOVER_CHALLENGES = 10;
 
 /** One attempt to obtain a certificate. */
 interface Attempt {
-  readonly site: WildcardSite;
-  state: WildcardOrderState;
+  readonly site: DnsOrderSite;
+  state: DnsOrderState;
   /** The modify index of the state's key. */
   index: number;
   /** The cause to report if the current step fails. */
-  cause: WildcardFailure['cause'];
+  cause: DnsOrderFailure['cause'];
 }
 
 /**
@@ -62,15 +62,15 @@ interface Attempt {
  * applies. A failed order is recorded in Consul and does not throw.
  * @returns when to call it again, in Unix milliseconds
  */
-export async function ensureWildcardCertificate(
-  deps: WildcardOrderDeps,
-  site: WildcardSite,
+export async function ensureDnsCertificate(
+  deps: DnsOrderDeps,
+  site: DnsOrderSite,
   signal: AbortSignal,
 ): Promise<number> {
   const { kv, now } = deps;
   const { node, acme } = deps.config;
-  const entry = await kv.get(wildcardOrderKey(site.host), { signal, consistent: true });
-  const state = parseWildcardOrderState(entry);
+  const entry = await kv.get(dnsOrderKey(site.host), { signal, consistent: true });
+  const state = parseDnsOrderState(entry);
   const attempt: Attempt = { site, state, index: entry?.modifyIndex ?? 0, cause: 'order' };
   if ((await storedRenewalTime(deps, site)) <= now()) await copyFromOrderingNode(deps, attempt, signal);
   const renewAt = await storedRenewalTime(deps, site);
@@ -101,12 +101,12 @@ export async function ensureWildcardCertificate(
 }
 
 async function saveState(
-  { kv }: WildcardOrderDeps,
+  { kv }: DnsOrderDeps,
   attempt: Attempt,
-  state: WildcardOrderState,
+  state: DnsOrderState,
   signal: AbortSignal,
 ): Promise<void> {
-  const key = wildcardOrderKey(attempt.site.host);
+  const key = dnsOrderKey(attempt.site.host);
   const index = await kv.cas(key, JSON.stringify(state), attempt.index, signal);
   if (index === undefined)
     throw new CoveyError('failed', `Another node or user has changed the Consul key ${key}.`);
@@ -122,16 +122,13 @@ function validityOf(pair: KeyPair | undefined): { renewAt: number; expiresAt: nu
   return { renewAt: Math.round(expiresAt - lifetime * DEFAULT_RENEWAL_RATIO), expiresAt };
 }
 
-async function storedRenewalTime(
-  { storage, config }: WildcardOrderDeps,
-  { host }: WildcardSite,
-): Promise<number> {
+async function storedRenewalTime({ storage, config }: DnsOrderDeps, { host }: DnsOrderSite): Promise<number> {
   return validityOf(await storage.certificate(wildcardIssuerOf(config.acme.ca), host)).renewAt;
 }
 
 /** Avoids an order if another node has the certificate, for example for a shared host. */
 async function copyFromOrderingNode(
-  { config, fetchCertificates, reload, logger, now }: WildcardOrderDeps,
+  { config, fetchCertificates, reload, logger, now }: DnsOrderDeps,
   { site: { app, host }, state }: Attempt,
   signal: AbortSignal,
 ): Promise<void> {
@@ -150,7 +147,7 @@ async function copyFromOrderingNode(
 }
 
 /** Clears the failure and the TXT records of an earlier attempt. Its backoff stays in effect. */
-async function clearLeftovers(deps: WildcardOrderDeps, attempt: Attempt, signal: AbortSignal): Promise<void> {
+async function clearLeftovers(deps: DnsOrderDeps, attempt: Attempt, signal: AbortSignal): Promise<void> {
   const { state } = attempt;
   const isOrderingElsewhere = state.isOrdering && state.node !== deps.config.node;
   if (isOrderingElsewhere && deps.now() < state.attemptAt + ORDER_TIMEOUT_MS) return;
@@ -160,11 +157,7 @@ async function clearLeftovers(deps: WildcardOrderDeps, attempt: Attempt, signal:
 }
 
 /** Orders and stores the certificate, and returns the resulting state. */
-async function runOrder(
-  deps: WildcardOrderDeps,
-  attempt: Attempt,
-  signal: AbortSignal,
-): Promise<WildcardOrderState> {
+async function runOrder(deps: DnsOrderDeps, attempt: Attempt, signal: AbortSignal): Promise<DnsOrderState> {
   const { config, storage, logger, now } = deps;
   const { app, host, owner } = attempt.site;
   const issuer = wildcardIssuerOf(config.acme.ca);
@@ -218,7 +211,7 @@ async function assertNoParentWildcard(attempt: Attempt, signal: AbortSignal): Pr
 }
 
 async function requestCertificate(
-  deps: WildcardOrderDeps,
+  deps: DnsOrderDeps,
   attempt: Attempt,
   signal: AbortSignal,
 ): Promise<KeyPair> {
@@ -255,10 +248,10 @@ async function requestCertificate(
 }
 
 function failedState(
-  { logger, now }: WildcardOrderDeps,
+  { logger, now }: DnsOrderDeps,
   { site, state, cause }: Attempt,
   { message, hint }: CoveyError,
-): WildcardOrderState {
+): DnsOrderState {
   const detail = singleLine(joinSentences(hint ? [message, hint] : [message]), {
     maxLength: MAX_DETAIL_LENGTH,
   });
@@ -269,7 +262,7 @@ function failedState(
 
 /** Removes the recorded TXT values from the zone, and returns those that remain. */
 async function removeChallenges(
-  { logger }: WildcardOrderDeps,
+  { logger }: DnsOrderDeps,
   { site, state: { challenges } }: Attempt,
   signal: AbortSignal,
 ): Promise<string[]> {
