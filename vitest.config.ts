@@ -182,6 +182,7 @@ const LONG = [
   'proxy/outage-page',
   'proxy/pacing',
   'proxy/pacing-no-reload',
+  'proxy/private-hosts',
   'proxy/protection',
   'proxy/relay',
   'proxy/renamed-frontends',

@@ -20,6 +20,7 @@ import type { DnsOrderDeps } from './dns-orders/order.ts';
 import type { ChallengeZone } from './dns-orders/zones.ts';
 import { type CertificateClient, createCertificateClient, createCertificateFetcher } from './fetch.ts';
 import type { CertificateHandlerDeps } from './handlers.ts';
+import type { MissingCertificates } from './orders/orders.ts';
 import { createCertificateReissuer } from './reissue.ts';
 import { type RootFingerprints, readRootFingerprints, runInternalRootSync } from './root.ts';
 
@@ -32,7 +33,7 @@ export interface SiteCertificates {
   /** Returns the root CA fingerprints of this node and of the cluster. Undefined without TLS. */
   roots: ((signal: AbortSignal) => Promise<RootFingerprints>) | undefined;
   dnsOrders: DnsOrders;
-  /** The jobs that copy certificates from masters, if TLS is on, and that order wildcard ones. */
+  /** The jobs that copy certificates from masters, if TLS is on, and that order them with DNS-01. */
   jobKinds: JobKind[];
   run(signal: AbortSignal): Promise<void>;
 }
@@ -42,6 +43,7 @@ export function createSiteCertificates(
     config: Pick<Config, 'node' | 'caddyStorage' | 'state' | 'certificates' | 'witness'>;
     acme: Watched<Config['acme']>;
     zones: Pick<Watched<readonly ChallengeZone[]>, 'get' | 'subscribe'>;
+    missing: Pick<Watched<MissingCertificates>, 'get' | 'subscribe'>;
     tenantDomains: DnsOrderDeps['tenantDomains'];
     isWaiting: NonNullable<CertificateCopyDeps['isWaiting']>;
     /** False without TLS, in which case this node neither sends nor requests private keys. */
@@ -65,6 +67,7 @@ export function createSiteCertificates(
     storage,
     fetchCertificates: take,
     zones: deps.zones,
+    missing: deps.missing,
     tenantDomains: deps.tenantDomains,
     internalCa: config.certificates === 'internal',
     reload,

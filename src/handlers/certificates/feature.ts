@@ -12,7 +12,7 @@ import { loadTenantLimits } from '../tenants/index.ts';
 import { createSiteCertificates, type SiteCertificates } from './certificates.ts';
 import { type ChallengeZone, createChallengeZone } from './dns-orders/zones.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
-import { createFirstOrders } from './orders/orders.ts';
+import { createFirstOrders, type MissingCertificates } from './orders/orders.ts';
 import { checkReadiness, type ReadinessDeps } from './orders/readiness.ts';
 import { certificateProblemSource, dnsOrderProblems } from './problems.ts';
 import { runCertificateRenewal, tlsPathsOf } from './renewal.ts';
@@ -42,6 +42,7 @@ export function certificatesFeature(
   dns.zones.subscribe((all = []) =>
     zones.set(all.map((zone) => createChallengeZone(zone, (signal) => dns.openProvider(zone, signal)))),
   );
+  const missing = createWatched<MissingCertificates>(new Map());
   const sites = createSiteCertificates({
     ...peers,
     config,
@@ -50,6 +51,7 @@ export function certificatesFeature(
     kv,
     members,
     zones,
+    missing,
     tenantDomains: async (tenant, signal) => (await loadTenantLimits(kv, tenant, signal)).domains,
     isWaiting: (master, host) => cluster.memory.waitingOrders(master).some((order) => order.host === host),
     proxies,
@@ -81,6 +83,11 @@ export function certificatesFeature(
     gate: proxies.orders,
     check: (host, signal) => checkReadiness(readiness, host, signal),
     isWildcardIssued: (wildcard) => sites.dnsOrders.issuedAt(wildcard) !== undefined,
+    fallback: {
+      missing,
+      isAvailable: sites.dnsOrders.isAvailable,
+      isCaPublic: () => settings.acme.get().ca === undefined,
+    },
     publish: (waiting) => gossip.publish('order', new Map(waiting.map((order) => [order.host, order]))),
     logger,
   });

@@ -4,6 +4,7 @@ import { type ClusterView, recordedAppsIn, recordOf } from '../../cluster/view.t
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { Fact } from '../../observed/facts.ts';
+import { isWildcardHost } from '../../render/wildcards.ts';
 import type { ProblemSource } from '../feature.ts';
 import type { DnsOrder } from './dns-orders/dns-orders.ts';
 import type { DnsOrderFailure } from './dns-orders/state.ts';
@@ -79,9 +80,9 @@ export const certificateProblemSource: ProblemSource = (cluster) => {
   return [problems, waitingForDnsNotices(cluster, problems)];
 };
 
-const WILDCARD_FAILURES: Readonly<Record<DnsOrderFailure['cause'], string>> = {
+const DNS_ORDER_FAILURES: Readonly<Record<DnsOrderFailure['cause'], string>> = {
   'not-allowed': "the app's owner may not use that domain",
-  'parent-wildcard': 'the wildcard needs DNS records of its own',
+  'parent-wildcard': 'it needs DNS records of its own',
   provider: 'a request to the DNS provider failed',
   propagation: "the challenge record was not found on the zone's name servers",
   'rate-limit': 'a rate limit was reached',
@@ -91,13 +92,13 @@ const WILDCARD_FAILURES: Readonly<Record<DnsOrderFailure['cause'], string>> = {
 /** Describes the last failure in words that a tenant may see. Returns undefined if there is none. */
 export function dnsOrderFailureText({ app, host, state: { failure, issued } }: DnsOrder): string | undefined {
   const action = issued.length > 0 ? 'renew' : 'obtain';
-  return (
-    failure &&
-    `Cannot ${action} the wildcard certificate of ${host} (${app}): ${WILDCARD_FAILURES[failure.cause]}.`
-  );
+  const subject = isWildcardHost(host)
+    ? `the wildcard certificate of ${host} (${app})`
+    : `the certificate of ${host} (${app}) with a DNS challenge`;
+  return failure && `Cannot ${action} ${subject}: ${DNS_ORDER_FAILURES[failure.cause]}.`;
 }
 
-/** Returns a problem for each wildcard whose last order failed. */
+/** Returns a problem for each host or wildcard whose last DNS-01 order failed. */
 export function dnsOrderProblems(orders: readonly DnsOrder[]): Problem[] {
   return orders.flatMap((order) => {
     const { app, master: node, host: subject } = order;

@@ -69,7 +69,7 @@ export function siteCertificatesHandler({
     const query = async (node: string) =>
       (await peer(node).ServedCertificates({ app }, { signal, deadline: timeouts.examine })).certificates;
     const replies = await Promise.all(masters.map((node) => query(node).catch(asCoveyError)));
-    const wildcards = orders({ apps });
+    const dnsOrders = orders({ apps });
     const faults = siteCertificateProblems(memory, memory.nodes(), { now: Date.now() });
     const certificates = apps.flatMap(({ name, record }) =>
       tlsHostsOf(record).map(({ host, isOnDemand }): CertificateStatus => {
@@ -81,11 +81,12 @@ export function siteCertificatesHandler({
         }
         const { issuer = '', until = 0 } = reply?.find((each) => each.host === host) ?? {};
         const waiting = memory.waitingOrders(record.master).find((each) => each.host === host);
+        const found = dnsOrders.find((each) => each.app === name && each.host === host);
+        const order = found && isInEffect(found, until) ? found : undefined;
         const obstacle = until === 0 && waiting ? waitingFields(name, waiting) : undefined;
-        if (obstacle) return { ...site, issuer, expiresAt: 0, ...obstacle };
-        const order = wildcards.find((each) => each.app === name && each.host === host);
+        if (obstacle) return { ...site, issuer, expiresAt: 0, ...withFailedOrder(obstacle, order) };
         const fault = faults.find((each) => each.app === name && each.subject === host);
-        const problem = fault ? problemText(fault) : ((order && dnsOrderFailureText(order)) ?? '');
+        const problem = (order && dnsOrderFailureText(order)) ?? (fault ? problemText(fault) : '');
         const state = stateOf(until, problem !== '', isOnDemand && order === undefined);
         return { ...site, issuer, expiresAt: until, state, problem, ...(order && orderFields(order)) };
       }),
@@ -112,6 +113,22 @@ function waitingFields(app: string, order: Fact<'order'>): CertificateStatus | u
 
 function orderFields({ state: { failure, retryAt, isOrdering } }: DnsOrder): CertificateStatus {
   return { dnsChallenge: true, detail: failure?.detail ?? '', retryAt: isOrdering ? 0 : retryAt };
+}
+
+/** Returns false for a host whose served certificate is from Caddy, and that has no other order. */
+const isInEffect = ({ host, state }: DnsOrder, expiresAt: number): boolean =>
+  isWildcardHost(host) ||
+  state.isOrdering ||
+  state.failure !== undefined ||
+  state.issued.some((each) => each.expiresAt === expiresAt);
+
+/** If both challenges fail, fixing either one is enough, so both causes are listed. */
+function withFailedOrder(obstacle: CertificateStatus, order: DnsOrder | undefined): CertificateStatus {
+  const failure = order && dnsOrderFailureText(order);
+  if (order === undefined || failure === undefined) return obstacle;
+  const own = orderFields(order);
+  const detail = [own.detail, obstacle.detail].filter(Boolean).join(' ');
+  return { ...own, state: 'failed', problem: `${failure} ${obstacle.problem}`, detail };
 }
 
 /** Orders the missing certificates of the apps whose master this node is. */
@@ -157,6 +174,6 @@ export function retryCertificatesHandler({
       hosts.push(...reply.hosts);
       rateLimited.push(...reply.rateLimited);
     }
-    return { hosts, rateLimited };
+    return { hosts: [...new Set(hosts)], rateLimited: [...new Set(rateLimited)] };
   };
 }

@@ -1,15 +1,13 @@
 import { isIP } from 'node:net';
 import type { AppRecord } from '../../app/record.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
+import { DEFAULT_RENEWAL_RATIO } from '../../proxy/certificates/newest.ts';
 import { servedAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { argTexts, type CaddySite, type Directive } from '../../render/caddyfile/ast.ts';
 import { hasCertificateSource } from '../../render/caddyfile/on-demand.ts';
 import { withoutSnippets } from '../../render/caddyfile/snippets.ts';
 import { isWildcardHost } from '../../render/wildcards.ts';
-
-/** By default a certificate is renewed when this part of its lifetime is left. */
-export const DEFAULT_RENEWAL_RATIO = 1 / 3;
 
 /** A host or wildcard that an app serves over HTTPS. */
 export interface TlsHost {

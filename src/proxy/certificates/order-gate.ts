@@ -11,9 +11,11 @@ import { wildcardFor } from '../../render/wildcards.ts';
 import { withArrivalRoute } from '../arrival-probe.ts';
 import type { CaddyConfig } from '../caddy/config-schema.ts';
 import { type HttpsHosts, httpsHostsOf, withManagedHosts, withOrderLog } from '../caddy/orders.ts';
+import { withLoadedCertificates } from '../caddy/wildcards.ts';
 import { certificateDirectoryOf } from './names.ts';
+import { fallbackTimeOf, findNewestCertificate, type NewestCertificate } from './newest.ts';
 import type { CaddyStorage } from './storage.ts';
-import type { WildcardCertificateLoader } from './wildcards.ts';
+import { isPeerIssuer, type WildcardCertificateLoader, wildcardIssuerOf } from './wildcards.ts';
 
 /** Caddy places 10 orders in 10 seconds, and a large batch of new hosts takes minutes. */
 const ORDER_TIMEOUT_MS = 10 * MINUTE_MS;
@@ -38,6 +40,7 @@ const attemptSchema = z.object({
 /** The last attempt to obtain the first certificate of a host. */
 export type OrderAttempt = z.output<typeof attemptSchema>;
 
+/** This includes a host whose certificate the peer has ordered, but fails to renew. */
 export interface HostWithoutCertificate {
   host: string;
   attempt: OrderAttempt | undefined;
@@ -47,7 +50,8 @@ export interface HostWithoutCertificate {
 
 /**
  * Decides for which hosts Caddy may order a first certificate. Caddy would order at once, and again
- * after each reload. It keeps managing every host that has a stored certificate.
+ * after each reload. It keeps managing every host that has a stored certificate, unless the peer has
+ * ordered a newer one, which the gate loads instead.
  */
 export interface OrderGate {
   /** The value with which this node's Caddy responds to `probeArrival`. */
@@ -66,11 +70,21 @@ export interface OrderGate {
   start(attempts: readonly Pick<OrderAttempt, 'host' | 'count' | 'confidence'>[]): Promise<void>;
 }
 
+interface Survey {
+  /** The hosts that use a wildcard certificate. */
+  shared: string[];
+  /** The hosts that use a certificate which a peer has ordered. */
+  fromPeer: ReadonlyMap<string, NewestCertificate>;
+  missing: HostWithoutCertificate[];
+}
+
+const isOverdue = (certificate: NewestCertificate): boolean => Date.now() >= fallbackTimeOf(certificate);
+
 export async function openOrderGate(deps: {
   /** The directory of the peer's state files, and the socket directory. */
   paths: { state: string; run: string };
   arrivalId: string;
-  storage: Pick<CaddyStorage, 'isAccessible' | 'acmeDirectories'>;
+  storage: Pick<CaddyStorage, 'isAccessible' | 'acmeDirectories' | 'certificatesNamed'>;
   acme: () => { ca?: string | undefined; caRoot?: string | undefined; email?: string | undefined };
   /** Returns the hosts of previews that may use a wildcard certificate. */
   previewHosts: () => readonly string[];
@@ -85,8 +99,12 @@ export async function openOrderGate(deps: {
     loss: logStateLoss(logger, 'failed certificate orders are retried without a delay'),
   });
   let hosts: HttpsHosts = { ordered: [], withFiles: [], others: [] };
-  /** The hosts that the last configuration does not manage, and those of them that use a wildcard. */
-  let loaded: { skipped: string[]; shared: string[] } = { skipped: [], shared: [] };
+  /** The hosts that the last configuration does not manage, and the certificates that they use instead. */
+  let loaded: { skipped: string[] } & Omit<Survey, 'missing'> = {
+    skipped: [],
+    shared: [],
+    fromPeer: new Map(),
+  };
 
   /** The last `loaded` whose hosts were all found to have their own certificates. */
   let settled: typeof loaded | undefined;
@@ -95,8 +113,8 @@ export async function openOrderGate(deps: {
 
   /** Records the orders that have failed, and removes the attempts that no longer apply. */
   async function updateAttempts(stored: ReadonlySet<string>): Promise<void> {
-    const isOrdering = attempts.value().some(({ error }) => error === undefined);
-    const log = parseOrderLog((isOrdering && (await readIfExists(join(paths.run, ORDER_LOG_FILE)))) || '');
+    const hasOrder = attempts.value().some(({ error }) => error === undefined);
+    const log = parseOrderLog((hasOrder && (await readIfExists(join(paths.run, ORDER_LOG_FILE)))) || '');
     const next = attempts.value().flatMap((attempt) => {
       const { host, settings, startedAt } = attempt;
       // The clock may have been set back.
@@ -113,24 +131,45 @@ export async function openOrderGate(deps: {
     if (!isDeepStrictEqual(next, attempts.value())) await logFailedWrite(logger, attempts.set(next));
   }
 
-  /** Sorts the hosts without a certificate into those that use a wildcard and those that need one. */
-  async function survey({ ordered, withFiles }: HttpsHosts) {
+  /** Returns the peer's certificates that are newer than Caddy's, and the directory names that need no order. */
+  async function readStorage(ordered: readonly string[]) {
+    const issuer = wildcardIssuerOf(acme().ca);
+    const directories = await storage.acmeDirectories();
+    const ofPeer = new Set(directories.flatMap((each) => (each.issuer === issuer ? each.host : [])));
+    const stored = new Set(directories.flatMap((each) => (isPeerIssuer(each.issuer) ? [] : each.host)));
+    const fromPeer = new Map<string, NewestCertificate>();
+    for (const host of ordered) {
+      const directory = certificateDirectoryOf(host);
+      if (!ofPeer.has(directory) && !loaded.fromPeer.has(host)) continue;
+      // The files are missing while a renewal replaces them, and until the first order at a new CA.
+      const newest = (await findNewestCertificate(storage, host, issuer)) ?? loaded.fromPeer.get(host);
+      if (newest?.orderedBy !== 'peer') continue;
+      fromPeer.set(host, newest);
+      if (ofPeer.has(directory) && !isOverdue(newest)) stored.add(directory);
+      else stored.delete(directory);
+    }
+    return { stored, fromPeer };
+  }
+
+  /** Sorts the hosts for which Caddy has no certificate by the one that they use instead. */
+  async function survey({ ordered, withFiles }: HttpsHosts): Promise<Survey> {
     const shared: string[] = [];
     const missing: HostWithoutCertificate[] = [];
     // Without the storage, a host that has a certificate would lose it.
-    if (ordered.length === 0 || !(await storage.isAccessible())) return { shared, missing };
-    const stored = new Set(await storage.acmeDirectories());
+    if (ordered.length === 0 || !(await storage.isAccessible()))
+      return { shared, fromPeer: new Map(), missing };
+    const { stored, fromPeer } = await readStorage(ordered);
     await updateAttempts(stored);
     const previewHosts = new Set(deps.previewHosts());
     // Caddy could select another site's file if that is a certificate for the same wildcard.
     const ambiguous = new Set(withFiles.map(wildcardFor));
     for (const host of ordered.filter((each) => !stored.has(certificateDirectoryOf(each)))) {
-      const mayShare = previewHosts.has(host) && !ambiguous.has(wildcardFor(host));
+      const mayShare = previewHosts.has(host) && !fromPeer.has(host) && !ambiguous.has(wildcardFor(host));
       const wildcard = mayShare ? wildcardFor(host) : undefined;
       if (wildcard !== undefined && (await deps.hasWildcardCertificate(wildcard))) shared.push(host);
       else missing.push({ host, wildcard, attempt: attempts.value().find((each) => each.host === host) });
     }
-    return { shared, missing };
+    return { shared, fromPeer, missing };
   }
 
   const previewWildcards = (): string[] => [...new Set(loaded.shared.map(wildcardFor))];
@@ -140,29 +179,34 @@ export async function openOrderGate(deps: {
     previewWildcards,
     restrict: async (config, { tlsServers, run }) => {
       const next = httpsHostsOf(config, tlsServers, acme().ca);
-      const { shared, missing } = await survey(next).catch((thrown: unknown) => {
+      const { shared, fromPeer, missing } = await survey(next).catch((thrown: unknown): Survey => {
         logger.error(`Caddy orders certificates without waiting for DNS: ${asCoveyError(thrown).message}`);
-        return { shared: [], missing: [] };
+        const stillServed = [...loaded.fromPeer].filter(([host]) => next.ordered.includes(host));
+        return { shared: [], fromPeer: new Map(stillServed), missing: [] };
       });
-      const waiting = missing.filter(({ attempt }) => attempt === undefined || attempt.error !== undefined);
-      const skipped = [...shared, ...waiting.map(({ host }) => host)];
+      const ordering = new Set(missing.filter(isOrdering).map(({ host }) => host));
+      const unmanaged = new Set([...shared, ...fromPeer.keys(), ...missing.map(({ host }) => host)]);
+      const skipped = [...unmanaged].filter((host) => !ordering.has(host));
       hosts = next;
-      loaded = { skipped, shared };
+      loaded = { skipped, shared, fromPeer };
       // Caddy would stop managing the other apps' hosts under a wildcard that is loaded for a preview.
       const wildcards = previewWildcards();
-      const forced = [...next.ordered, ...next.others].filter((host) =>
-        wildcards.includes(wildcardFor(host)),
+      const forced = [...next.ordered, ...next.others].filter(
+        (host) => wildcards.includes(wildcardFor(host)) || fromPeer.has(host),
       );
-      const restricted = withArrivalRoute(withManagedHosts(config, { skipped, forced }), arrivalId);
+      const pairs = Array.from(fromPeer.values(), ({ certificate, key }) => ({ certificate, key }));
+      const managed = withLoadedCertificates(withManagedHosts(config, { skipped, forced }), pairs);
+      const restricted = withArrivalRoute(managed, arrivalId);
       return next.ordered.length === 0 ? restricted : withOrderLog(restricted, `${run}/${ORDER_LOG_FILE}`);
     },
     refresh: async () => {
       const before = loaded;
-      if (before === settled) return [];
-      const { shared, missing } = await survey(hosts);
+      if (before === settled && ![...before.fromPeer.values()].some(isOverdue)) return [];
+      const { shared, fromPeer, missing } = await survey(hosts);
       const unmanaged = new Set([...shared, ...missing.map(({ host }) => host)]);
-      const hasNewCertificate = before.skipped.some((host) => !unmanaged.has(host));
-      if (hasNewCertificate || !isDeepStrictEqual(shared, before.shared)) reload();
+      const hasNewCertificate = before.skipped.some((host) => !unmanaged.has(host) && !fromPeer.has(host));
+      const isCurrent = isDeepStrictEqual([shared, fromPeer], [before.shared, before.fromPeer]);
+      if (hasNewCertificate || !isCurrent) reload();
       else if (unmanaged.size === 0) settled = before;
       return missing;
     },
@@ -175,6 +219,9 @@ export async function openOrderGate(deps: {
     },
   };
 }
+
+export const isOrdering = ({ attempt }: HostWithoutCertificate): boolean =>
+  attempt !== undefined && attempt.error === undefined;
 
 /** The file in the socket directory to which Caddy writes the errors of its orders. */
 const ORDER_LOG_FILE = 'certificate-orders.log';

@@ -38,8 +38,8 @@ export interface CaddyStorage {
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
   /** Returns the complete certificates of exactly these hosts or wildcards, from all issuers. */
   certificatesNamed(hosts: readonly string[]): Promise<SiteCertificate[]>;
-  /** Returns the directory names of the hosts that have a certificate other than an internal one. */
-  acmeDirectories(): Promise<string[]>;
+  /** Returns the directory names of the certificates other than internal ones. */
+  acmeDirectories(): Promise<Pick<SiteCertificate, 'issuer' | 'host'>[]>;
   /** Returns one issuer's certificate for exactly this host or wildcard, if it is complete. */
   certificate(issuer: string, host: string): Promise<SiteCertificate | undefined>;
   /**
@@ -163,7 +163,9 @@ export function openCaddyStorage(path: string): CaddyStorage {
     acmeDirectories: async () => {
       const issuers = (await directories.list('certificates')).filter(isSafeDirectoryName);
       const external = issuers.filter((issuer) => issuer !== LOCAL);
-      return (await Promise.all(external.map((issuer) => directories.list('certificates', issuer)))).flat();
+      const list = async (issuer: string) =>
+        (await directories.list('certificates', issuer)).map((host) => ({ issuer, host }));
+      return (await Promise.all(external.map(list))).flat();
     },
     certificate: (issuer, host) => readConsistent(issuer, certificateDirectoryOf(host)),
     store: async (received) => {

@@ -6,7 +6,7 @@ import { certificateDirectoryOf } from './names.ts';
 import type { CaddyStorage } from './storage.ts';
 import { type KeyPair, parseLeafCertificate } from './x509.ts';
 
-/** The ACME directory for wildcard certificates if `acme.ca` is not set. */
+/** The ACME directory for the peer's orders if `acme.ca` is not set. */
 export const DEFAULT_ACME_DIRECTORY = 'https://acme-v02.api.letsencrypt.org/directory';
 
 /** A certificate is unloaded this long before it expires, and Caddy orders one per host again. */
@@ -15,10 +15,16 @@ const EXPIRY_MARGIN_MS = MINUTE_MS;
 /** How often to call `isOutdated`, so that no expired certificate is served. */
 export const WILDCARD_RECHECK_MS = EXPIRY_MARGIN_MS / 2;
 
+const PEER_ISSUER_PREFIX = 'covey-dns-';
+
+/** Whether a peer has ordered the certificates of an issuer directory. Caddy does not read those. */
+export const isPeerIssuer = (issuer: string): boolean => issuer.startsWith(PEER_ISSUER_PREFIX);
+
 /** Returns the issuer directory, in Caddy's storage, of the certificates that the peer orders. */
 export function wildcardIssuerOf(directory: string = DEFAULT_ACME_DIRECTORY): string {
   const { host = '', pathname = '' } = URL.parse(directory) ?? {};
-  return `covey-dns-${certificateDirectoryOf(`${host}${pathname}`.replaceAll('/', '-'))}`.slice(0, 200);
+  const name = certificateDirectoryOf(`${host}${pathname}`.replaceAll('/', '-'));
+  return `${PEER_ISSUER_PREFIX}${name}`.slice(0, 200);
 }
 
 /** Supplies Caddy's configurations with the wildcard certificates that the peers have ordered. */

@@ -106,6 +106,7 @@ async function startPeer(name: Name, port: number) {
   );
   cleanup.defer(() => server.stop(0));
   own = createSiteCertificates({
+    missing: createWatched(new Map()),
     config: {
       node: name,
       caddyStorage: join(data, 'caddy'),

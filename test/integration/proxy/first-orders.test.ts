@@ -8,9 +8,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { createFirstOrders, type FirstOrders } from '../../../src/handlers/certificates/orders/orders.ts';
+import {
+  createFirstOrders,
+  type FirstOrders,
+  type MissingCertificates,
+} from '../../../src/handlers/certificates/orders/orders.ts';
 import { checkReadiness } from '../../../src/handlers/certificates/orders/readiness.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
+import { createWatched } from '../../../src/lib/watched.ts';
 import type { Fact } from '../../../src/observed/facts.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { arrivalIdOf, probeArrival } from '../../../src/proxy/arrival-probe.ts';
@@ -121,6 +126,11 @@ async function startPeer(): Promise<void> {
     gate,
     check: (host) => checkReadiness(readiness, host, signal),
     isWildcardIssued: () => true,
+    fallback: {
+      missing: createWatched<MissingCertificates>(new Map()),
+      isAvailable: () => false,
+      isCaPublic: () => false,
+    },
     publish: (all) => {
       waiting = all;
     },

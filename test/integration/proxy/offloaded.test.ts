@@ -126,7 +126,11 @@ beforeAll(async () => {
   const gate = await openOrderGate({
     paths: { state, run: state },
     arrivalId: 'n1',
-    storage: { isAccessible: async () => true, acmeDirectories: async () => [] },
+    storage: {
+      isAccessible: async () => true,
+      acmeDirectories: async () => [],
+      certificatesNamed: async () => [],
+    },
     acme: () => WITHOUT_CERTIFICATES.acme ?? {},
     previewHosts: () => [],
     hasWildcardCertificate: async () => false,

@@ -82,7 +82,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'Cannot verify the newest backup',
     "Cannot copy the app's certificates from its master",
     "Cannot cache another node's certificates for the maintenance page",
-    'Cannot check the wildcard certificate',
+    'Cannot check the certificate of a DNS challenge',
     'Cannot run a scheduled job',
     "Cannot sync this node's copy of the pushed commits",
     'Cannot apply the `follow` setting of the compose file',

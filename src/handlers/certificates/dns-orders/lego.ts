@@ -15,7 +15,8 @@ import { ORDER_TIMEOUT_MS } from './state.ts';
 import { challengeNameOf } from './zones.ts';
 
 export interface LegoOrder {
-  wildcard: string;
+  /** A host or a wildcard. */
+  host: string;
   /** The directory in which lego stores its ACME accounts. Only one order may use it at a time. */
   path: string;
   /** The URL of the ACME directory. */
@@ -39,7 +40,7 @@ const challengeSchema = z.object({ fqdn: z.string(), value: z.string().regex(/^[
  * @throws CoveyError the error of `present`, or those of `runCommand`
  */
 export async function orderWithLego(order: LegoOrder, signal: AbortSignal): Promise<KeyPair> {
-  const { wildcard, path, ca, caRoot, email, nameServers } = order;
+  const { host, path, ca, caRoot, email, nameServers } = order;
   if (caRoot !== undefined && !(await pathExists(caRoot)))
     throw new CoveyError('not-found', `The file ${caRoot} of the setting \`acme.caRoot\` does not exist.`);
   await mkdir(path, { recursive: true, mode: 0o700 });
@@ -51,7 +52,7 @@ export async function orderWithLego(order: LegoOrder, signal: AbortSignal): Prom
       `--path=${path}`,
       `--server=${ca}`,
       `--email=${email}`,
-      `--domains=${wildcard}`,
+      `--domains=${host}`,
       '--cert.timeout=90',
       '--dns=httpreq',
       // `present` waits for the name servers. lego's own check fails if one of them is unreachable.
@@ -74,7 +75,7 @@ export async function orderWithLego(order: LegoOrder, signal: AbortSignal): Prom
       label: 'lego',
       redact: withoutProgress,
     });
-    const file = join(output, wildcard.replace('*', '_'));
+    const file = join(output, host.replace('*', '_'));
     return { certificate: await readFile(`${file}.crt`, 'utf8'), key: await readFile(`${file}.key`, 'utf8') };
   } catch (thrown) {
     const error = endpoint.error() ?? asCoveyError(thrown);
@@ -109,7 +110,7 @@ interface ChallengeEndpoint {
 
 /** Listens on loopback for the challenge of one order. */
 async function serveChallengeEndpoint(
-  { wildcard, present }: LegoOrder,
+  { host, present }: LegoOrder,
   signal: AbortSignal,
 ): Promise<ChallengeEndpoint> {
   const password = randomBytes(32).toString('hex');
@@ -120,7 +121,7 @@ async function serveChallengeEndpoint(
   async function statusFor(request: IncomingMessage): Promise<number> {
     if (request.url === '/cleanup') return 200;
     const challenge = readJson(await text(request), challengeSchema);
-    if (challenge?.fqdn !== `${challengeNameOf(wildcard)}.`) return 400;
+    if (challenge?.fqdn !== `${challengeNameOf(host)}.`) return 400;
     await present(challenge.value, AbortSignal.any([signal, closing.signal]));
     return 200;
   }

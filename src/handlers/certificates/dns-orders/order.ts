@@ -7,11 +7,12 @@ import { MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../../lib/output-block.ts';
 import { certificateDirectoryOf } from '../../../proxy/certificates/names.ts';
+import { DEFAULT_RENEWAL_RATIO } from '../../../proxy/certificates/newest.ts';
 import type { CaddyStorage } from '../../../proxy/certificates/storage.ts';
 import { DEFAULT_ACME_DIRECTORY, wildcardIssuerOf } from '../../../proxy/certificates/wildcards.ts';
 import { type KeyPair, parseLeafCertificate } from '../../../proxy/certificates/x509.ts';
+import { isWildcardHost } from '../../../render/wildcards.ts';
 import { assertCaddyStorageMounted } from '../fetch.ts';
-import { DEFAULT_RENEWAL_RATIO } from '../tls-hosts.ts';
 import { orderWithLego, parseRateLimit } from './lego.ts';
 import { findNameServers, waitForTextRecord } from './propagation.ts';
 import type { DnsOrderSite } from './sites.ts';
@@ -67,11 +68,10 @@ export async function ensureDnsCertificate(
   site: DnsOrderSite,
   signal: AbortSignal,
 ): Promise<number> {
-  const { kv, now } = deps;
+  const { now } = deps;
   const { node, acme } = deps.config;
-  const entry = await kv.get(dnsOrderKey(site.host), { signal, consistent: true });
-  const state = parseDnsOrderState(entry);
-  const attempt: Attempt = { site, state, index: entry?.modifyIndex ?? 0, cause: 'order' };
+  const attempt = await loadAttempt(deps, site, signal);
+  const { state } = attempt;
   if ((await storedRenewalTime(deps, site)) <= now()) await copyFromOrderingNode(deps, attempt, signal);
   const renewAt = await storedRenewalTime(deps, site);
   if (renewAt > now()) {
@@ -98,6 +98,20 @@ export async function ensureDnsCertificate(
   const challenges = await removeChallenges(deps, attempt, cleanupSignal());
   await saveState(deps, attempt, { ...result, challenges }, cleanupSignal());
   return result.retryAt;
+}
+
+/** Clears the failure and the TXT records of earlier attempts, for a host that no longer needs an order. */
+export async function abandonDnsOrder(
+  deps: DnsOrderDeps,
+  site: DnsOrderSite,
+  signal: AbortSignal,
+): Promise<void> {
+  await clearLeftovers(deps, await loadAttempt(deps, site, signal), signal);
+}
+
+async function loadAttempt({ kv }: DnsOrderDeps, site: DnsOrderSite, signal: AbortSignal): Promise<Attempt> {
+  const entry = await kv.get(dnsOrderKey(site.host), { signal, consistent: true });
+  return { site, state: parseDnsOrderState(entry), index: entry?.modifyIndex ?? 0, cause: 'order' };
 }
 
 async function saveState(
@@ -190,7 +204,7 @@ async function runOrder(deps: DnsOrderDeps, attempt: Attempt, signal: AbortSigna
         hint: `Check the clock of ${config.node}, and the lifetime of the CA's certificates.`,
       },
     );
-  logger.info({ app, host }, 'Obtained a wildcard certificate');
+  logger.info({ app, host }, 'Obtained a certificate with a DNS challenge');
   return issued;
 }
 
@@ -201,11 +215,14 @@ async function assertNoParentWildcard(attempt: Attempt, signal: AbortSignal): Pr
   const parent = await zone.findParentWildcard(host, signal);
   if (parent === undefined) return;
   attempt.cause = 'parent-wildcard';
+  const records = isWildcardHost(host)
+    ? `DNS records for both ${host} and ${host.slice(2)}`
+    : `a DNS record for ${host} with the same address`;
   throw new CoveyError(
     'refused',
     `${host} resolves only through ${parent}, and would stop resolving during the challenge.`,
     {
-      hint: `Add DNS records for both ${host} and ${host.slice(2)}, then run \`covey domain certificates --retry\`.`,
+      hint: `Add ${records}, then run \`covey domain certificates --retry\`.`,
     },
   );
 }
@@ -234,7 +251,7 @@ async function requestCertificate(
   };
   return await order(
     {
-      wildcard: host,
+      host,
       path: join(state, 'lego'),
       ca: acme.ca ?? DEFAULT_ACME_DIRECTORY,
       caRoot: acme.caRoot,

@@ -1,10 +1,10 @@
-import { appsWithWildcardIn } from '../../../cluster/app-queries.ts';
+import { createAppQuery } from '../../../cluster/app-queries.ts';
 import type { ViewedApp } from '../../../cluster/view.ts';
 import { acceptsWildcardCertificate } from '../../../render/caddyfile/on-demand.ts';
 import { tlsHostsOf } from '../tls-hosts.ts';
 import { type ChallengeZone, challengeZoneOf } from './zones.ts';
 
-/** A wildcard of an app for which its master orders a certificate. */
+/** A host or wildcard of an app for which its master can order a certificate with a DNS-01 challenge. */
 export interface DnsOrderSite {
   app: string;
   master: string;
@@ -12,22 +12,31 @@ export interface DnsOrderSite {
   owner: string | undefined;
   host: string;
   zone: ChallengeZone;
+  /** The part of the lifetime that is left when Caddy renews a certificate of its own. */
+  renewalRatio?: number;
 }
 
-/** Matches the wildcards that a CA accepts. */
-const ORDERABLE_WILDCARD = /^\*(?:\.[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?){2,}$/;
+/** Matches the hosts and wildcards that a CA accepts. */
+const ORDERABLE_NAME = /^(?:\*\.)?(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?(?:\.(?!$)|$)){2,}$/;
 
-/** Returns the HTTPS wildcards that are in one of the zones and have no other certificate source. */
+const orderableSitesIn = createAppQuery(({ name: app, record }) =>
+  tlsHostsOf(record)
+    .filter(({ host }) => ORDERABLE_NAME.test(host))
+    .map(({ host, directives, renewalRatio }) => ({
+      site: { app, master: record.master, owner: record.owner || undefined, host, renewalRatio },
+      directives,
+    })),
+);
+
+/** Returns the HTTPS hosts and wildcards that are in one of the zones and have no other certificate source. */
 export function dnsOrderSitesOf(
   view: { apps: readonly ViewedApp[] },
   zones: readonly ChallengeZone[],
   internalCa: boolean,
 ): DnsOrderSite[] {
-  return appsWithWildcardIn(view).flatMap(({ name: app, record }) =>
-    tlsHostsOf(record).flatMap(({ host, directives }) => {
-      const zone = ORDERABLE_WILDCARD.test(host) ? challengeZoneOf(host, zones) : undefined;
-      if (zone === undefined || !acceptsWildcardCertificate(directives, internalCa)) return [];
-      return [{ app, master: record.master, owner: record.owner || undefined, host, zone }];
-    }),
-  );
+  if (zones.length === 0) return [];
+  return orderableSitesIn(view).flatMap(({ site, directives }) => {
+    const zone = challengeZoneOf(site.host, zones);
+    return zone && acceptsWildcardCertificate(directives, internalCa) ? [{ ...site, zone }] : [];
+  });
 }

@@ -4,6 +4,7 @@ import type { KvEntry } from '../../../consul/kv.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../lib/durations.ts';
 import { readJson } from '../../../lib/json.ts';
 import { type BackoffRange, backoffDelay } from '../../../lib/retry.ts';
+import { isWildcardHost } from '../../../render/wildcards.ts';
 
 /** Allows four attempts in the first hour. Let's Encrypt allows five failed validations. */
 const ORDER_BACKOFF: BackoffRange = { first: 5 * MINUTE_MS, longest: 6 * HOUR_MS };
@@ -52,11 +53,19 @@ const stateSchema = z.object({
     .default([]),
 });
 
-/** The orders for one wildcard. They are in Consul, so that limits survive restarts and moves. */
+/** The orders for one host or wildcard. They are in Consul, so that limits survive restarts and moves. */
 export type DnsOrderState = z.output<typeof stateSchema>;
 
-export const dnsOrderKey = (wildcard: string): string => WILDCARD_ORDER_PREFIX + wildcard.slice(2);
-export const hostOfDnsOrderKey = (key: string): string => `*.${key.slice(WILDCARD_ORDER_PREFIX.length)}`;
+/** The key of a wildcard is its domain, which cannot contain a slash. */
+const EXACT_HOST_PREFIX = `${WILDCARD_ORDER_PREFIX}hosts/`;
+
+export const dnsOrderKey = (host: string): string =>
+  isWildcardHost(host) ? WILDCARD_ORDER_PREFIX + host.slice(2) : EXACT_HOST_PREFIX + host;
+
+export const hostOfDnsOrderKey = (key: string): string =>
+  key.startsWith(EXACT_HOST_PREFIX)
+    ? key.slice(EXACT_HOST_PREFIX.length)
+    : `*.${key.slice(WILDCARD_ORDER_PREFIX.length)}`;
 
 /** An unreadable value is treated as missing, because it must not prevent a renewal. */
 export const parseDnsOrderState = (entry: KvEntry | undefined): DnsOrderState =>

@@ -7,11 +7,13 @@ export interface ChallengeZone extends Pick<DnsZoneSettings, 'version' | 'server
   addText(name: string, value: string, signal: AbortSignal): Promise<void>;
   removeText(name: string, value: string, signal: AbortSignal): Promise<void>;
   /**
-   * Returns the wildcard record further up through which a wildcard's hosts resolve, if there is
-   * one. It would stop matching them while a challenge record exists next to them (RFC 4592).
+   * Returns the wildcard record further up through which a host, or a wildcard's hosts, resolve, if
+   * there is one. It would stop matching them while the challenge record exists (RFC 4592).
    */
-  findParentWildcard(wildcard: string, signal: AbortSignal): Promise<string | undefined>;
+  findParentWildcard(host: string, signal: AbortSignal): Promise<string | undefined>;
 }
+
+const domainOf = (host: string): string => host.replace(/^\*\./, '');
 
 const ADDRESS_TYPES = ['A', 'AAAA', 'CNAME'] as const;
 
@@ -27,15 +29,15 @@ export function createChallengeZone(
     server,
     addText: changeText('add'),
     removeText: changeText('remove'),
-    findParentWildcard: async (wildcard, signal) => {
+    findParentWildcard: async (host, signal) => {
       const provider = await openProvider(signal);
-      const domain = wildcard.slice(2);
+      const domain = domainOf(host);
       const labels = domain.split('.');
       const parents = labels
         .map((_, index) => ['*', ...labels.slice(index + 1)].join('.'))
         .filter((name) => isInZone(name, zone));
       if (parents.length === 0) return undefined;
-      for (const name of [wildcard, domain, ...parents]) {
+      for (const name of new Set([host, domain, ...parents])) {
         const sets = await provider.read(
           ADDRESS_TYPES.map((type) => ({ name, type })),
           signal,
@@ -47,15 +49,10 @@ export function createChallengeZone(
   };
 }
 
-/** Returns the name of the TXT record that proves control of a wildcard. */
-export const challengeNameOf = (wildcard: string): string => wildcard.replace('*', '_acme-challenge');
+/** Returns the name of the TXT record that proves control of a host or a wildcard. */
+export const challengeNameOf = (host: string): string => `_acme-challenge.${domainOf(host)}`;
 
-/** Returns the most specific zone that contains the wildcard. */
-export function challengeZoneOf(
-  wildcard: string,
-  zones: readonly ChallengeZone[],
-): ChallengeZone | undefined {
-  return zones
-    .filter(({ name }) => isInZone(wildcard, name))
-    .sort((a, b) => b.name.length - a.name.length)[0];
+/** Returns the most specific zone that contains the host or wildcard. */
+export function challengeZoneOf(host: string, zones: readonly ChallengeZone[]): ChallengeZone | undefined {
+  return zones.filter(({ name }) => isInZone(host, name)).sort((a, b) => b.name.length - a.name.length)[0];
 }

@@ -1,8 +1,14 @@
+import { isDeepStrictEqual } from 'node:util';
 import { MINUTE_MS } from '../../../lib/durations.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { poll } from '../../../lib/retry.ts';
+import type { Watched } from '../../../lib/watched.ts';
 import type { Fact } from '../../../observed/facts.ts';
-import type { HostWithoutCertificate, OrderGate } from '../../../proxy/certificates/order-gate.ts';
+import {
+  type HostWithoutCertificate,
+  isOrdering,
+  type OrderGate,
+} from '../../../proxy/certificates/order-gate.ts';
 import type { Readiness } from './readiness.ts';
 import { type HostObservation, nextAttempt, nextOrderTime, rateLimitEndOf } from './schedule.ts';
 
@@ -13,6 +19,18 @@ const NEW_HOST_MS = 10_000;
 const MAX_CONCURRENT_CHECKS = 16;
 /** How long a preview waits for the copy of a wildcard certificate before it orders its own. */
 const WILDCARD_COPY_WAIT_MS = MINUTE_MS;
+
+/** The hosts on this node that lack a certificate. `unreachable` ones need a DNS-01 challenge. */
+export type MissingCertificates = ReadonlyMap<string, 'pending' | 'unreachable'>;
+
+/** The link to the peer's own orders, which run in addition to Caddy's. */
+export interface DnsFallback {
+  missing: Pick<Watched<MissingCertificates>, 'get' | 'set'>;
+  /** Whether the peer can order the host's certificate, and has not failed to. */
+  isAvailable(host: string): boolean;
+  /** Whether the CA is certain to connect from the internet. One in `acme.ca` may be private. */
+  isCaPublic(): boolean;
+}
 
 /** Orders the first certificate of each host on this node once its DNS records lead here. */
 export interface FirstOrders {
@@ -26,10 +44,11 @@ export function createFirstOrders(deps: {
   check(host: string, signal: AbortSignal): Promise<Readiness>;
   /** Whether a node has a valid certificate for the wildcard. */
   isWildcardIssued(wildcard: string): boolean;
+  fallback: DnsFallback;
   publish(orders: readonly Fact<'order'>[]): void;
   logger: Pick<Logger, 'info' | 'warn'>;
 }): FirstOrders {
-  const { gate, logger } = deps;
+  const { gate, fallback, logger } = deps;
   const observations = new Map<string, HostObservation & { checkedAt: number }>();
   /** Checks outlast a tick, so that a host that does not respond delays no other. */
   const checking = new Map<string, Promise<void>>();
@@ -67,10 +86,22 @@ export function createFirstOrders(deps: {
       checking.set(host, observe(host, signal));
   }
 
-  function orderTimeOf({ attempt, wildcard }: HostWithoutCertificate, observation: HostObservation): number {
+  function copyDeadlineOf({ wildcard }: HostWithoutCertificate, observation: HostObservation): number {
     const awaitsCopy = wildcard !== undefined && deps.isWildcardIssued(wildcard);
-    const copyDeadline = awaitsCopy ? observation.firstCheckedAt + WILDCARD_COPY_WAIT_MS : 0;
-    return Math.max(nextOrderTime(observation, attempt), copyDeadline);
+    return awaitsCopy ? observation.firstCheckedAt + WILDCARD_COPY_WAIT_MS : 0;
+  }
+
+  const orderTimeOf = (missing: HostWithoutCertificate, observation: HostObservation): number =>
+    Math.max(nextOrderTime(observation, missing.attempt), copyDeadlineOf(missing, observation));
+
+  /** Whether an order has failed, or the host's DNS records show that it would. */
+  function isUnreachable(missing: HostWithoutCertificate): boolean {
+    const { error, count = 0 } = missing.attempt ?? {};
+    if (error !== undefined || count > 1) return true;
+    const observation = observations.get(missing.host);
+    if (observation === undefined || copyDeadlineOf(missing, observation) > Date.now()) return false;
+    if (observation.isPrivate && fallback.isCaPublic()) return true;
+    return observation.kind === 'elsewhere' && Date.now() - observation.since >= NEW_HOST_MS;
   }
 
   async function tick(signal: AbortSignal): Promise<void> {
@@ -78,6 +109,10 @@ export function createFirstOrders(deps: {
     const hosts = new Set(missing.map(({ host }) => host));
     for (const host of observations.keys()) if (!hosts.has(host)) observations.delete(host);
     startChecks([...hosts], signal);
+    const states: MissingCertificates = new Map(
+      missing.map((each) => [each.host, isUnreachable(each) ? 'unreachable' : 'pending']),
+    );
+    if (!isDeepStrictEqual(states, fallback.missing.get())) fallback.missing.set(states);
     const waiting = missing.flatMap((each) => {
       const observation = observations.get(each.host);
       if (observation === undefined || isOrdering(each)) return [];
@@ -91,12 +126,12 @@ export function createFirstOrders(deps: {
     );
     const reported = waiting.filter((each) => !due.includes(each) && each.observation.kind !== 'other-node');
     deps.publish(
-      reported.map(({ host, observation, attempt, orderAt }) => ({
-        host,
-        dns: observation.cause,
-        error: attempt?.error ?? '',
-        orderAt,
-      })),
+      reported.map(({ host, observation, attempt, orderAt }) => {
+        // The peer is ordering the certificate, or is about to, so the operator has nothing to fix.
+        const needsFallback = states.get(host) === 'unreachable' || observation.kind === 'elsewhere';
+        if (needsFallback && fallback.isAvailable(host)) return { host, dns: '', error: '', orderAt };
+        return { host, dns: observation.cause, error: attempt?.error ?? '', orderAt };
+      }),
     );
   }
 
@@ -123,6 +158,3 @@ export function createFirstOrders(deps: {
     },
   };
 }
-
-const isOrdering = ({ attempt }: HostWithoutCertificate): boolean =>
-  attempt !== undefined && attempt.error === undefined;

@@ -14,6 +14,8 @@ export interface Readiness {
   kind: 'arrives' | 'own-address' | 'unverified' | 'elsewhere' | 'other-node';
   /** Completes the sentence "HOST is waiting for DNS: …". Empty if DNS is not the obstacle. */
   cause: string;
+  /** Set if the host has addresses, and none of them is on the internet. */
+  isPrivate?: boolean;
 }
 
 /** Ranks the results. A rise cancels the backoff of failed orders. It is stored with each attempt. */
@@ -49,7 +51,11 @@ export async function checkReadiness(
   const results = await Promise.all(
     [...views.values()].map((each) => checkAddresses(deps, host, each, signal)),
   );
-  return results.reduce((best, each) => (CONFIDENCE[each.kind] > CONFIDENCE[best.kind] ? each : best));
+  const addresses = [...views.values()].flatMap((each) => each ?? []);
+  return {
+    ...results.reduce((best, each) => (CONFIDENCE[each.kind] > CONFIDENCE[best.kind] ? each : best)),
+    isPrivate: addresses.length > 0 && addresses.every(isPrivateAddress),
+  };
 }
 
 async function checkAddresses(

@@ -73,7 +73,11 @@ const addressesWith = (probes: readonly IdentifiedAddress[], ...roles: AddressRo
 export function dnsVerdict(
   { host, state, addresses, foreignAddresses }: HostDns,
   probes: readonly IdentifiedAddress[],
-  { cluster, needsPublicAddress }: { cluster: ClusterAddresses; needsPublicAddress: boolean },
+  {
+    cluster,
+    needsPublicAddress,
+    hasDnsChallenge,
+  }: { cluster: ClusterAddresses; needsPublicAddress: boolean; hasDnsChallenge: boolean },
 ): StepVerdict {
   if (state === 'unknown')
     return failedVerdict(
@@ -81,7 +85,7 @@ export function dnsVerdict(
       "Check the domain's name servers and DNSSEC settings, and the node's `/etc/resolv.conf`.",
     );
   if (state === 'missing') {
-    const { message, fix } = missingRecordText(host, cluster);
+    const { message, fix } = missingRecordText(host, cluster, hasDnsChallenge);
     return failedVerdict(message, fix);
   }
   const direct = addressesWith(probes, 'cluster');
@@ -107,9 +111,11 @@ export function dnsVerdict(
   if (internal.length > 0)
     return warningVerdict(
       `${host} has ${describeRecords(internal)}, which the CA and clients on the internet cannot reach.`,
-      "Use the nodes' public addresses, or set `certificates: internal` for a private network.",
+      "Use the nodes' public addresses. For a private site, let covey manage the zone with `covey cluster dns set ZONE --provider NAME`, or set `certificates: internal`.",
     );
-  return okVerdict(`${host} resolves to ${listAddresses(addresses)}.`);
+  const isPrivate = hasDnsChallenge && addresses.every(isPrivateAddress);
+  const note = isPrivate ? ', which clients on the internet cannot reach' : '';
+  return okVerdict(`${host} resolves to ${listAddresses(addresses)}${note}.`);
 }
 
 const FIREWALL_FIX =

@@ -9,12 +9,15 @@ import {
   warningVerdict,
 } from '../../../workflows/domain-steps.ts';
 import type { TlsHost } from '../../certificates/index.ts';
+import { isInZone } from '../../ingress/index.ts';
 import type { CaaRecord, DomainResolver } from './resolver.ts';
 
 /** The settings that select the CA of sites. */
 export interface IssuerSettings {
   internalCa: boolean;
   acme: Pick<Config['acme'], 'ca'>;
+  /** The zones in which covey can respond to DNS-01 challenges. Default: none. */
+  dnsZones?: readonly string[];
 }
 
 const LETS_ENCRYPT = 'letsencrypt.org';
@@ -43,6 +46,10 @@ export const usesClusterAcme = (
   { internalCa }: IssuerSettings,
 ): boolean => !PRIVATE_NAME.test(host) && acceptsWildcardCertificate(directives, internalCa);
 
+/** Whether covey can obtain the certificate of a host without a connection from the CA. */
+export const allowsDnsChallenge = (host: string, { dnsZones = [] }: IssuerSettings): boolean =>
+  dnsZones.some((zone) => isInZone(host, zone));
+
 /**
  * Evaluates the CAA records that apply to a certificate, according to RFC 8659.
  * @param name the name in the certificate: a host, or a wildcard
@@ -66,7 +73,7 @@ export async function checkCaa(
         `The query for the CAA records of ${domain} failed. A CA issues no certificate if its own query fails too.`,
         `Check the name servers and the DNSSEC settings of ${domain}.`,
       );
-    if (records.length > 0) return evaluateRecords(domain, records, name, caaIdentityOf(settings));
+    if (records.length > 0) return evaluateRecords(domain, records, name, settings);
   }
   return okVerdict('No CAA record restricts the choice of CA.');
 }
@@ -75,8 +82,9 @@ function evaluateRecords(
   domain: string,
   records: readonly CaaRecord[],
   name: string,
-  identity: string | undefined,
+  settings: IssuerSettings,
 ): StepVerdict {
+  const identity = caaIdentityOf(settings);
   const subject = `The CAA records of ${domain}`;
   if (records.some(({ tag, isCritical }) => isCritical && !KNOWN_TAGS.includes(tag)))
     return failedVerdict(
@@ -97,7 +105,9 @@ function evaluateRecords(
   const own = grants.filter(({ issuer }) => issuer === identity);
   if (own.length === 0)
     return failedVerdict(`${subject} allow ${allowed} to issue a certificate for ${name}.`, fix);
-  const challenges = isWildcard ? ['dns-01'] : ['http-01', 'tls-alpn-01'];
+  const challenges = isWildcard
+    ? ['dns-01']
+    : ['http-01', 'tls-alpn-01', ...(allowsDnsChallenge(name, settings) ? ['dns-01'] : [])];
   const usable = own.filter(({ methods }) => methods?.some((method) => challenges.includes(method)) ?? true);
   if (usable.length === 0)
     return failedVerdict(`${subject} do not allow the validation method ${challenges.join(' or ')}.`, fix);

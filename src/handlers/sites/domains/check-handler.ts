@@ -20,7 +20,7 @@ import { isFailureStatus } from '../request.ts';
 import { appServingUrl } from '../targets.ts';
 import { type AddressProbeDeps, isRedirectLoop, probeAddresses } from './address-probes.ts';
 import { cdnVerdict, dnsVerdict, type IdentifiedAddress, identifyAddress } from './address-steps.ts';
-import { caaIdentityOf, checkCaa, usesClusterAcme } from './caa.ts';
+import { allowsDnsChallenge, caaIdentityOf, checkCaa, usesClusterAcme } from './caa.ts';
 import { type HostDnsDeps, isInPublicDns, resolveHostDns } from './host-dns.ts';
 import {
   certificateVerdict,
@@ -83,11 +83,12 @@ export function checkDomainHandler(deps: DomainCheckDeps): RpcHandlers['Cluster'
     const site = app && { ...target, app, memory, entries, certificate, origin };
     const inside = siteVerdicts(deps, view, host, site);
     const ports = addresses.flatMap(portMessagesOf);
-    const needsPublicAddress = usesPublicCa(deps, target) && !certificate?.dnsChallenge;
+    const hasDnsChallenge = usesDnsChallenge(deps, target);
+    const needsPublicAddress = usesPublicCa(deps, target) && !hasDnsChallenge;
     const adjust = isServedByProxies(addresses) ? asWarning : (verdict: StepVerdict) => verdict;
     const verdicts = {
       dns: dns
-        ? dnsVerdict(dns, addresses, { cluster, needsPublicAddress })
+        ? dnsVerdict(dns, addresses, { cluster, needsPublicAddress, hasDnsChallenge })
         : skippedVerdict(`Clients resolve ${host} without DNS.`),
       caa: adjust(caa),
       cdn: cdnVerdict(addresses, cluster, {
@@ -154,6 +155,9 @@ const portMessagesOf = ({ address, node = '', ports }: IdentifiedAddress): Domai
 
 const usesPublicCa = ({ issuer }: DomainCheckDeps, { tls }: DomainTarget): boolean =>
   tls !== undefined && usesClusterAcme(tls, issuer()) && caaIdentityOf(issuer()) !== undefined;
+
+const usesDnsChallenge = ({ issuer }: DomainCheckDeps, { tls }: DomainTarget): boolean =>
+  tls !== undefined && usesClusterAcme(tls, issuer()) && allowsDnsChallenge(tls.host, issuer());
 
 async function findCertificate(
   { siteCertificates }: DomainCheckDeps,

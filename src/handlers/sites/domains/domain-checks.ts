@@ -42,7 +42,11 @@ export function createDomainChecks(
   const dnsDeps: HostDnsDeps = {
     resolver: createDomainResolver(),
     addresses,
-    issuer: () => ({ internalCa: config.certificates === 'internal', acme: settings.acme.get() }),
+    issuer: () => ({
+      internalCa: config.certificates === 'internal',
+      acme: settings.acme.get(),
+      dnsZones: (ingress.dns.zones.get() ?? []).map(({ zone }) => zone),
+    }),
   };
   const CheckDomain = checkDomainHandler({
     ...cluster,

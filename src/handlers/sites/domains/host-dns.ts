@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
 import type { AppRecord } from '../../../app/record.ts';
 import type { HostDns__Output as HostDns } from '../../../generated/covey/v1/HostDns.ts';
-import { isInNetworks } from '../../../lib/ip-addresses.ts';
+import { isInNetworks, isPrivateAddress } from '../../../lib/ip-addresses.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { withTimeout } from '../../../lib/timeout.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { isWildcardHost, probeHostOf } from '../../../render/wildcards.ts';
 import { tlsHostsOf } from '../../certificates/index.ts';
-import { checkCaa, type IssuerSettings, usesClusterAcme } from './caa.ts';
+import { allowsDnsChallenge, checkCaa, type IssuerSettings, usesClusterAcme } from './caa.ts';
 import type { DomainResolver } from './resolver.ts';
 
 /** The addresses through which clients can reach the cluster. */
@@ -84,26 +84,50 @@ export async function resolveHostDns(
   return { ...dns, state: foreignAddresses.length === addresses.length ? 'elsewhere' : 'mixed' };
 }
 
-export const missingRecordText = (host: string, { recommended }: ClusterAddresses) => ({
-  message: `${host} has no DNS record, so clients cannot reach it and it cannot get a public certificate.`,
-  fix: `Add an A or AAAA record for ${host} with one or more of the cluster's addresses: ${listAddresses(recommended)}.`,
-});
+/** @param hasDnsChallenge whether the host gets its certificate without a record */
+export function missingRecordText(
+  host: string,
+  { recommended }: ClusterAddresses,
+  hasDnsChallenge: boolean,
+): { message: string; fix: string } {
+  const fix = `Add an A or AAAA record for ${host} with one or more of the cluster's addresses: ${listAddresses(recommended)}.`;
+  if (!hasDnsChallenge)
+    return {
+      message: `${host} has no DNS record, so clients cannot reach it and it cannot get a public certificate.`,
+      fix,
+    };
+  return {
+    message: `${host} has no DNS record, so clients reach it only if their own DNS server has the name.`,
+    fix: `${fix} For a private site, use a node's address in your VPN or LAN instead. The certificate needs no record.`,
+  };
+}
 
 export const staleRecordText = (host: string, foreign: readonly string[]) => ({
   message: `${host} points at the cluster, but also has ${describeRecords(foreign)}. Clients and the CA may connect there instead.`,
   fix: `Remove ${describeRecords(foreign)}. If an address belongs to a node, add it to that node's \`publicAddresses\`.`,
 });
 
-function addressWarnings({ host, state, foreignAddresses }: HostDns, cluster: ClusterAddresses): Problem[] {
+function addressWarnings(
+  { host, state, foreignAddresses }: HostDns,
+  cluster: ClusterAddresses,
+  hasDnsChallenge: boolean,
+): Problem[] {
   const warn = (text: { message: string; fix: string }) => [
     createWarning('domain-not-pointed', { subject: host, ...text }),
   ];
-  if (state === 'missing') return warn(missingRecordText(host, cluster));
+  if (state === 'missing') return warn(missingRecordText(host, cluster, hasDnsChallenge));
   if (state === 'mixed') return warn(staleRecordText(host, foreignAddresses));
   if (state !== 'elsewhere') return [];
+  const check = `After the deploy, \`covey domain check ${shellQuote(host)}\` tests that.`;
+  // covey has only one of a node's private addresses, and must not suggest a public one for a private site.
+  if (foreignAddresses.every(isPrivateAddress))
+    return warn({
+      message: `${host} resolves to ${listAddresses(foreignAddresses)}, which the cluster does not use itself.`,
+      fix: `No change is needed if that private address leads to a node, for example in a VPN. ${check}`,
+    });
   return warn({
     message: `${host} resolves to ${listAddresses(foreignAddresses)}, and no node has such an address.`,
-    fix: `Point the DNS record at ${listAddresses(cluster.recommended)}, unless a CDN, a load balancer or NAT forwards it to the nodes. After the deploy, \`covey domain check ${shellQuote(host)}\` tests that.`,
+    fix: `Point the DNS record at ${listAddresses(cluster.recommended)}, unless a CDN, a load balancer or NAT forwards it to the nodes. ${check}`,
   });
 }
 
@@ -127,10 +151,11 @@ export function createHostDnsChecks({ resolver, addresses, issuer }: HostDnsDeps
     checkNewHosts: async (hosts, record) => {
       const names = namesOf(hosts);
       if (names.length === 0) return { dns: [], warnings: [] };
-      // Which records apply to a wildcard depends on how its certificates will be ordered.
-      const sites = tlsHostsOf(record).filter(
-        (site) => names.includes(site.host) && !isWildcardHost(site.host) && usesClusterAcme(site, issuer()),
+      const acmeSites = tlsHostsOf(record).filter(
+        (site) => names.includes(site.host) && usesClusterAcme(site, issuer()),
       );
+      // Which records apply to a wildcard depends on how its certificates will be ordered.
+      const sites = acmeSites.filter(({ host }) => !isWildcardHost(host));
       const caaLimit = new AbortController();
       const caa = Promise.all(sites.map(({ host }) => caaWarnings(host, caaLimit.signal)));
       const dns = await resolveHosts(names);
@@ -138,7 +163,10 @@ export function createHostDnsChecks({ resolver, addresses, issuer }: HostDnsDeps
       const forbidden = (await caa).flat();
       clearTimeout(timer);
       const cluster = addresses();
-      return { dns, warnings: [...dns.flatMap((each) => addressWarnings(each, cluster)), ...forbidden] };
+      const hasDnsChallenge = (name: string): boolean =>
+        acmeSites.some(({ host }) => host === name) && allowsDnsChallenge(name, issuer());
+      const unpointed = dns.flatMap((each) => addressWarnings(each, cluster, hasDnsChallenge(each.host)));
+      return { dns, warnings: [...unpointed, ...forbidden] };
     },
   };
 }

@@ -59,11 +59,13 @@ function setUp(): Parameters<typeof siteCertificatesHandler>[0] {
         node === 'n1' ? served({ app }, call) : Promise.reject(new CoveyError('unavailable', 'No route.')),
     }),
     orders: (view) =>
-      dnsOrderSitesOf(view, [{ name: 'example.com' } as ChallengeZone], false).map((site) => ({
-        ...site,
-        index: 0,
-        state: parseDnsOrderState(kv.entries.get(dnsOrderKey(site.host))),
-      })),
+      dnsOrderSitesOf(view, [{ name: 'example.com' } as ChallengeZone], false)
+        .filter(({ host }) => host.startsWith('*') || kv.entries.has(dnsOrderKey(host)))
+        .map((site) => ({
+          ...site,
+          index: 0,
+          state: parseDnsOrderState(kv.entries.get(dnsOrderKey(site.host))),
+        })),
   };
 }
 
@@ -140,6 +142,34 @@ it("lists a host that is waiting for DNS, and the CA's error for a failed order"
     { state: 'waiting-for-dns', problem: expect.stringContaining('no A or AAAA record') },
     { state: 'failed', detail: 'CAA forbids it', retryAt: tomorrow },
   ]);
+});
+
+it.each([
+  ['the served certificate', tomorrow, true],
+  ['a certificate that Caddy has replaced', tomorrow - DAY_MS, false],
+])('if the peer has ordered %s of a host, `dnsChallenge` reflects that', async (_, expiresAt, expected) => {
+  const deps = setUp();
+  const issued = [{ node: 'n1', issuer: 'ca', at: 0, renewAt: 0, expiresAt }];
+  await deps.kv.cas(dnsOrderKey('a.example.com'), JSON.stringify({ issued }), 0);
+  const { certificates = [] } = await siteCertificatesHandler(deps)({ app: 'shop' }, call);
+  expect([certificates[0]?.state, certificates[0]?.dnsChallenge ?? false]).toEqual(['valid', expected]);
+});
+
+it('lists both causes if both challenges of a host fail, and retries the host once', async () => {
+  const peer = fakePeers({
+    ServedCertificates: async () => ({ certificates: [] }),
+    RetryOrders: async () => ({ hosts: ['bad.example.com'], rateLimited: [] }),
+  });
+  const deps = { ...setUpWaiting(), peer };
+  const failure = { cause: 'provider', detail: 'Wrong key.' };
+  await deps.kv.cas(dnsOrderKey('bad.example.com'), JSON.stringify({ retryAt: tomorrow, failure }), 0);
+  const { certificates = [] } = await siteCertificatesHandler(deps)({ app: 'shop' }, call);
+  expect(certificates[1]).toMatchObject({
+    state: 'failed',
+    problem: expect.stringMatching(/with a DNS challenge: .*DNS provider.*the order at the CA failed/),
+    detail: 'Wrong key. CAA forbids it',
+  });
+  expect((await retryCertificatesHandler(deps)({ app: 'shop' }, call)).hosts).toEqual(['bad.example.com']);
 });
 
 it.each([

@@ -232,7 +232,9 @@ it('only the master has a job, which renews when due, and the state of an unused
   const wildcards = createDnsOrders({
     ...depsOf('n1'),
     acme: createWatched(depsOf('n1').config.acme),
+    storage: openCaddyStorage(join(depsOf('n1').config.state, 'n1')),
     zones: createWatched([zone]),
+    missing: createWatched(new Map()),
     internalCa: false,
   });
   const shop = { ...recordOnFirstNode('shop'), domains: [HOST], caddyfile: `${HOST} {\nrespond x\n}` };
@@ -249,8 +251,8 @@ it('only the master has a job, which renews when due, and the state of an unused
   clock.now = state().issued[0]?.renewAt ?? 0;
   await runDue();
   expect(order).toHaveBeenCalledTimes(2);
-  expect(await runDue({ domains: [] })).toBe(0);
+  expect(await runDue({ caddyfile: '' })).toBe(0);
   clock.now += 800 * DAY_MS;
-  await runDue({ domains: [] });
+  await runDue({ caddyfile: '' });
   expect(kv.entries.size).toBe(0);
 });

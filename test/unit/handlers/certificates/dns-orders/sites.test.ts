@@ -20,8 +20,11 @@ it.each([
   ['*.bücher.example.com', ['example.com']],
   ['*.badexample.com', []],
   ['http://*.example.com', []],
-  ['shop.example.com', []],
-])('the site %s gets a wildcard certificate through the zones %j', (address, expected) => {
+  ['shop.example.com', ['example.com']],
+  ['example.com', ['example.com']],
+  ['shop.example.org', []],
+  ['a_b.example.com', []],
+])('the site %s can get a certificate through the zones %j', (address, expected) => {
   expect(zonesOf(`${address} {\nrespond x\n}`)).toEqual(expected);
 });
 

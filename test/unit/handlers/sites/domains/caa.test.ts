@@ -49,6 +49,16 @@ test.each([
   expect(await check('x.test', { 'x.test': [record] }, ca)).toMatchObject({ state });
 });
 
+test('a host in a managed zone may be restricted to the DNS challenge', async () => {
+  const caa = async () => [
+    { tag: 'issue', value: 'letsencrypt.org; validationmethods=dns-01', isCritical: false },
+  ];
+  const settings = { internalCa: false, acme: {}, dnsZones: ['x.test'] };
+  const stateOf = async (name: string) =>
+    (await checkCaa({ caa }, name, settings, new AbortController().signal)).state;
+  expect([await stateOf('a.x.test'), await stateOf('ax.test')]).toEqual(['ok', 'failed']);
+});
+
 test('the fix names the domain and the tag of the records that apply', async () => {
   const { fix } = await check('*.a.x.test', { 'x.test': ['issuewild ;'] });
   expect(fix).toBe('Add this record to x.test: `CAA 0 issuewild "letsencrypt.org"`.');

@@ -37,6 +37,8 @@ interface Scenario extends MemoryState {
   certificate?: CertificateStatus;
   /** The master's response to `ProbeSite`. */
   origin?: object;
+  /** The managed zones of a cluster that uses a public CA. */
+  dnsZones?: string[];
 }
 
 /** Runs a check in which no connection is made, and every port times out. */
@@ -63,7 +65,7 @@ async function check(host: string, scenario: Scenario = {}) {
       recommended: [OWN_ADDRESS],
       proxies: [],
     }),
-    issuer: () => ({ internalCa: true, acme: {} }),
+    issuer: () => ({ internalCa: !scenario.dnsZones, acme: {}, dnsZones: scenario.dnsZones ?? [] }),
     localAddresses: () => [],
     expectsProxyHeader: () => false,
     connect: async (address) => {
@@ -147,6 +149,15 @@ test.each(['a.wild.test', '*.wild.test'])(
     });
   },
 );
+
+test.each([
+  [[], 'warning', 'covey cluster dns set'],
+  [['shop.test'], 'ok', 'which clients on the internet cannot reach'],
+])('with the managed zones %j, a private address is %s', async (dnsZones, state, text) => {
+  const step = (await check('shop.test', { dnsZones })).step('dns');
+  expect(step?.state).toBe(state);
+  expect(`${step?.message} ${step?.fix}`).toContain(text);
+});
 
 test('a host that no app serves fails at the route', async () => {
   expect((await check('new.test')).step()).toMatchObject({

@@ -13,6 +13,7 @@ const dns: Record<string, string[]> = {
   'covey-probe.shop.example.com': ['192.0.2.7'],
   'old.example.com': ['192.0.2.9'],
   'cdn.example.com': ['198.51.100.1', '2001:db8::5'],
+  'vpn.example.com': ['100.64.0.1'],
   'new.example.com': [],
   'shop.localhost': [],
   'shop.example.org': ['10.0.0.1'],
@@ -21,7 +22,10 @@ const dns: Record<string, string[]> = {
 const otherCa: DomainResolver['caa'] = async (name) =>
   name === 'example.org' ? [{ tag: 'issue', value: 'ca.example', isCritical: false }] : [];
 
-function checkNewHost(host: string, { caa = otherCa, directive = 'respond ok' } = {}) {
+function checkNewHost(
+  host: string,
+  { caa = otherCa, directive = 'respond ok', dnsZones = [] as string[] } = {},
+) {
   const { checkNewHosts } = createHostDnsChecks({
     resolver: { addresses: async (name) => dns[name], caa },
     addresses: () => ({
@@ -29,7 +33,7 @@ function checkNewHost(host: string, { caa = otherCa, directive = 'respond ok' } 
       recommended: ['10.0.0.1'],
       proxies: ['198.51.100.0/24', '2001:db8::5'],
     }),
-    issuer: () => ({ internalCa: false, acme: {} }),
+    issuer: () => ({ internalCa: false, acme: {}, dnsZones }),
   });
   return checkNewHosts([host], { caddyfile: `${host} {\n${directive}\n}` });
 }
@@ -49,6 +53,18 @@ test.each([
   expect(warnings).toMatchObject(
     texts.map((text) => ({ reason: 'domain-not-pointed', message: expect.stringContaining(text) })),
   );
+});
+
+test('does not claim that a host in a managed zone needs a record for its certificate', async () => {
+  const { warnings } = await checkNewHost('new.example.com', { dnsZones: ['example.com'] });
+  expect(warnings).toMatchObject([{ fix: expect.stringContaining('The certificate needs no record.') }]);
+  expect(warnings[0]?.message).not.toContain('certificate');
+});
+
+test("does not suggest the cluster's address for a host with a private one", async () => {
+  const { warnings } = await checkNewHost('vpn.example.com');
+  expect(warnings).toMatchObject([{ fix: expect.stringContaining('No change is needed') }]);
+  expect(warnings[0]?.fix).not.toContain('10.0.0.1');
 });
 
 test('warns about CAA records that exclude the CA, unless the site uses the internal CA', async () => {
