@@ -12,7 +12,8 @@ export const VPN_MTU = 1280;
 /** The round trip between the public server and a server at home. Those at home have no delay. */
 export const VPN_ROUND_TRIP_MS = 40;
 
-const INTERNET = 'covey-lab-internet';
+/** The Docker network that stands for the internet. It cannot reach the lab's own network. */
+export const INTERNET = 'covey-lab-internet';
 /** A range for documentation (RFC 5737), which covey treats as public. */
 const INTERNET_PREFIX = '203.0.113';
 const TUNNEL_PORT = '51820';
@@ -22,6 +23,9 @@ const START_TIMEOUT_MS = 30_000;
 
 /** The host's address on the internet. */
 export const CLIENT_ADDRESS = `${INTERNET_PREFIX}.1`;
+
+/** A free address on the internet, for an ACME server. */
+export const CA_ADDRESS = `${INTERNET_PREFIX}.6`;
 
 /** Returns a machine's address on the internet. At home, this stands for the address of the router. */
 export const internetAddressOf = (node: string): string =>
@@ -90,7 +94,7 @@ export function createVpn(publicNode: string, homeNodes: readonly string[]): Vpn
   return {
     async start() {
       const subnet = ['--subnet', `${INTERNET_PREFIX}.0/24`, '--gateway', CLIENT_ADDRESS];
-      await docker(['network', 'create', '--internal', '--label', `${label}=network`, ...subnet, INTERNET]);
+      await docker(['network', 'create', '--label', `${label}=network`, ...subnet, INTERNET]);
       await Promise.all(nodes.map(join));
     },
     setInterrupted,
