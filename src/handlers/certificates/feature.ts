@@ -14,7 +14,7 @@ import { type ChallengeZone, createChallengeZone } from './dns-orders/zones.ts';
 import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './handlers.ts';
 import { createFirstOrders, type MissingCertificates } from './orders/orders.ts';
 import { checkReadiness, type ReadinessDeps } from './orders/readiness.ts';
-import { certificateProblemSource, dnsOrderProblems } from './problems.ts';
+import { certificateProblemSource, dnsOrderProblems, withDnsOrderFixes } from './problems.ts';
 import { runCertificateRenewal, tlsPathsOf } from './renewal.ts';
 import {
   retryCertificatesHandler,
@@ -126,6 +126,10 @@ export function certificatesFeature(
       'first certificate orders': firstOrders.run,
       'wildcard certificate orders': sites.dnsOrders.watch,
     },
-    problems: (status) => [...certificateProblemSource(status), dnsOrderProblems(orders(status.view))],
+    problems: (status) => {
+      const dnsOrders = orders(status.view);
+      const groups = certificateProblemSource(status).map((group) => withDnsOrderFixes(group, dnsOrders));
+      return [...groups, dnsOrderProblems(dnsOrders)];
+    },
   };
 }

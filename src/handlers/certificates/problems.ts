@@ -10,6 +10,8 @@ import type { DnsOrder } from './dns-orders/dns-orders.ts';
 import type { DnsOrderFailure } from './dns-orders/state.ts';
 import { tlsHostsOf } from './tls-hosts.ts';
 
+const detailsFix = (app: string): string => `Run \`covey domain certificates ${app}\` for details.`;
+
 /** Returns a problem for each site certificate that its master reports as missing or overdue. */
 export function siteCertificateProblems(
   memory: Pick<Memory, 'view' | 'faultyCertificates' | 'waitingOrders'>,
@@ -52,7 +54,7 @@ export function describeWaitingOrder(
   if (error === '') return undefined;
   return {
     message: `${subject} is missing: the order at the CA failed.`,
-    fix: `Run \`covey domain certificates ${app}\` for details.`,
+    fix: detailsFix(app),
   };
 }
 
@@ -103,7 +105,16 @@ export function dnsOrderProblems(orders: readonly DnsOrder[]): Problem[] {
   return orders.flatMap((order) => {
     const { app, master: node, host: subject } = order;
     const message = dnsOrderFailureText(order);
-    const fix = `Run \`covey domain certificates ${app}\` for details.`;
+    const fix = detailsFix(app);
     return message ? [statusProblem('certificate-order-failed', { app, node, subject, message, fix })] : [];
   });
 }
+
+/** Caddy's log does not explain a missing or overdue certificate while the peer is ordering it, or fails to. */
+export const withDnsOrderFixes = (problems: readonly Problem[], orders: readonly DnsOrder[]): Problem[] =>
+  problems.map((problem) => {
+    const order = orders.find(({ app, host }) => app === problem.app && host === problem.subject);
+    return order?.state.isOrdering || order?.state.failure
+      ? { ...problem, fix: detailsFix(order.app) }
+      : problem;
+  });
