@@ -158,7 +158,7 @@ it('connects the nodes only through the tunnel, and clients only to the public s
     await expect(requestSite({ via: internetAddressOf(node), host: HOST, within: 1_000 })).rejects.toThrow();
   }
   expect((await requestSite({ via: PUBLIC_ADDRESS, host: HOST })).status).toBe(503);
-  expect(await project.covey('node', 'doctor', '--all')).toContain('All is well.');
+  expect(await must(FRONT, 'covey', 'node', 'doctor', '--all')).toContain('All is well.');
 });
 
 it('publishes only the public server in DNS', async () => {
@@ -273,15 +273,23 @@ it('stops no app at home while the tunnel is down', async () => {
 it('publishes no home address if the peers at home restart without the tunnel', async () => {
   await Promise.all(HOME.map((node) => must(node, 'docker', 'restart', 'covey-peer')));
   await Promise.all(HOME.map(waitForPeer));
-  const zone = async () => JSON.parse(await must(master, 'covey', 'cluster', 'dns', 'show', '--json'));
+  // This exits with 1, because no serving node has a public address.
+  const zone = async () => JSON.parse((await covey(master, 'cluster', 'dns', 'show', '--json')).stdout);
   await eventually(
     zone,
     ({ nodes }) => nodes.filter(({ health }: { health: string }) => health === 'serving').length === 2,
   );
   // This waits until a writer at home has compared the records with the serving nodes.
-  expect(
-    await must(master, 'covey', 'cluster', 'dns', 'set', dns.zone, '--ttl', `${TTL_SECONDS + 1}`),
-  ).not.toContain('not updated yet');
+  const { stdout, stderr } = await covey(
+    master,
+    'cluster',
+    'dns',
+    'set',
+    dns.zone,
+    '--ttl',
+    `${TTL_SECONDS + 1}`,
+  );
+  expect(stdout + stderr).toContain('so they are left unchanged');
   expect(await dns.query(HOST)).toEqual([PUBLIC_ADDRESS]);
 });
 

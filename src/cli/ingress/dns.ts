@@ -27,8 +27,8 @@ Examples:
 
 const setHelp = `
 covey keeps the A and AAAA records of each name equal to the addresses of the
-serving nodes. It also uses the zone for wildcard certificates. Settings that
-you omit are unchanged.
+serving nodes. It also uses the zone for the certificates of wildcards, and of
+hosts that the CA cannot reach. Settings that you omit are unchanged.
 
 With \`--provider\`, the command reads the credentials from standard input as
 NAME=VALUE lines. It tests them, and stores them encrypted.
@@ -44,7 +44,7 @@ Examples:
 
 const removeHelp = `
 The A and AAAA records stay as they are. The credentials are deleted, so covey
-can no longer renew wildcard certificates in the zone.
+can no longer renew the certificates of wildcards and private hosts in the zone.
 
 Example:
   covey cluster dns remove example.com`;

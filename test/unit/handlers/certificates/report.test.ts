@@ -1,10 +1,12 @@
 import { expect, it } from 'vitest';
+import { statusProblem } from '../../../../src/cluster/status-reasons.ts';
 import { dnsOrderSitesOf } from '../../../../src/handlers/certificates/dns-orders/sites.ts';
 import { dnsOrderKey, parseDnsOrderState } from '../../../../src/handlers/certificates/dns-orders/state.ts';
 import type { ChallengeZone } from '../../../../src/handlers/certificates/dns-orders/zones.ts';
 import {
   certificateProblemSource,
   dnsOrderProblems,
+  withDnsOrderFixes,
 } from '../../../../src/handlers/certificates/problems.ts';
 import {
   retryCertificatesHandler,
@@ -104,6 +106,22 @@ it("a failed order is a status problem of its app, without the provider's output
     { message: expect.stringContaining('DNS provider') },
   ]);
   expect(JSON.stringify(problems)).not.toContain('hook output');
+});
+
+it("status points to Caddy's log only for a host without a failed DNS challenge", () => {
+  const { orders, memory } = setUp();
+  const problems = ['*.b.example.com', 'a.example.com'].map((subject) =>
+    statusProblem('certificate-missing', {
+      app: 'shop',
+      subject,
+      message: 'It is missing.',
+      fix: 'Read the log.',
+    }),
+  );
+  expect(withDnsOrderFixes(problems, orders(memory.view())).map(({ fix }) => fix)).toEqual([
+    'Run `covey domain certificates shop` for details.',
+    'Read the log.',
+  ]);
 });
 
 it("a tenant sees only their own certificates, without the provider's output", async () => {
