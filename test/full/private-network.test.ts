@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { containerStatus } from '../../lab/containers.ts';
+import { containerStatus, ensureNetwork } from '../../lab/containers.ts';
 import { type DnsServer, startDnsServer } from '../../lab/dns-server.ts';
 import { ensureImages } from '../../lab/host/images.ts';
 import { requestSite, type SiteRequest } from '../../lab/http-client.ts';
@@ -190,10 +190,11 @@ it('places an app and its replica at home, and gives it the address of the clien
   await expectNothingOnFront();
 });
 
-it('obtains a certificate for a host with a VPN address, and leaves its record alone', async () => {
+it('obtains a certificate for a host with a VPN address, and admits only the VPN', async () => {
   const address = await lab.address(slave);
   await dns.update(`update add ${PRIVATE_HOST}. 5 A ${address}`);
-  await project.covey('domain', 'add', APP, PRIVATE_HOST, '--yes');
+  const protection = ['--protect', PRIVATE_HOST, '--protect-from', `${await ensureNetwork()}.0/24`];
+  await project.covey('domain', 'add', APP, PRIVATE_HOST, ...protection, '--yes');
   await expect.poll(() => visitPrivately(slave), POLL).toMatchObject({ status: 200 });
   await expect
     .poll(
@@ -206,6 +207,7 @@ it('obtains a certificate for a host with a VPN address, and leaves its record a
       { host: PRIVATE_HOST, state: 'valid', dnsChallenge: true },
     ]);
   expect(await dns.query(PRIVATE_HOST)).toEqual([address]);
+  expect((await visit('/release', { host: PRIVATE_HOST })).status).toBe(403);
   await expect
     .poll(async () => (await statusOn(FRONT)).details.map(({ reason }) => reason), POLL)
     .toEqual(['node-cordoned']);
