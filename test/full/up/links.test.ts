@@ -99,7 +99,7 @@ it("a tenant links their own apps, and not the operator's", async () => {
   cleanup.defer(() => stopRegistry('node1'));
   await startRegistry('node1');
   await push('node1', 'debian:trixie-slim', image);
-  await cli('user', 'add', 'linker', '--role', 'tenant', '--repo', 'covey:*');
+  await cli('user', 'add', 'linker', '--role', 'tenant', '--repo', 'covey:*', '--domain', 'tfront.lab');
   cleanup.defer(async () => void (await cli('user', 'remove', 'linker')));
   const COVEY_TOKEN = (await cli('user', 'token', 'add', 'linker')).trim();
   const laptop = cleanup.adopt(await createLaptop(), (each) => each.remove());
