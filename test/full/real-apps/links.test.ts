@@ -10,7 +10,7 @@ import { covey, eventually, must, NODES, record, runOn } from '../../e2e/support
 import { removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { createUserToken, openWebUi } from '../../e2e/web-ui.ts';
-import { browser } from '../../real-apps/browser.ts';
+import { bodyOf, browser } from '../../real-apps/browser.ts';
 import { GATEWAY } from '../../real-apps/client.ts';
 import { useDeployment } from '../../real-apps/deployment.ts';
 import { MINIFLUX_HOST, minifluxClient } from '../../real-apps/miniflux/client.ts';
@@ -197,6 +197,30 @@ it('follows both apps if their common node is lost', async () => {
     120_000,
   );
 }, 420_000);
+
+it("signs a site user in to Miniflux, which trusts covey's header", async () => {
+  const revert = await reader.editService('miniflux', {
+    environment: {
+      AUTH_PROXY_HEADER: 'Remote-User',
+      AUTH_PROXY_USER_CREATION: '1',
+      TRUSTED_REVERSE_PROXY_NETWORKS: '172.16.0.0/12',
+    },
+  });
+  const token = await createUserToken('ben', '--role', 'site-user', '--site', MINIFLUX_HOST);
+  onTestFinished(async () => {
+    await revert();
+    await reader.covey('domain', 'unprotect', 'reader');
+    await must('node3', 'covey', 'user', 'remove', 'ben');
+  });
+  await reader.covey('domain', 'protect', 'reader', '--sign-in', '--wait');
+  await reader.covey('up', '--yes');
+  const site = await browser(MINIFLUX_HOST);
+  const headers = { authorization: `Bearer ${token}`, 'remote-user': 'operator' };
+  expect((await site.ask(GATEWAY, '/', { headers })).headers.location).toBe('/unread');
+  expect(bodyOf(await site.ask(GATEWAY, '/settings', { headers }))).toMatch(
+    /name="username"[^>]* value="ben"/,
+  );
+});
 
 it('links a running app, keeps the link through renames, and gives it to no rehearsal', async () => {
   onTestFinished(async () => {

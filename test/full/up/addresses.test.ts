@@ -14,7 +14,7 @@ import {
   rootCertificate,
   runOn,
 } from '../../e2e/support.ts';
-import { fetchPage } from '../../e2e/up/laptop.ts';
+import { fetchPage, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { sendTcp } from '../../integration/proxy/direct-client.ts';
 import { ON_NODES, useProject } from './use-project.ts';
@@ -200,6 +200,38 @@ it('rejects the wrong client after a failover, also through the old master', asy
     await waitForPeer('node2');
   }
   await expectOnlyOffice(['node2']);
+});
+
+it('retains the rules in a rename and in a restore from a backup, and keeps a copy private', async () => {
+  const backups = '/var/lib/buttervolume/fenced-backups';
+  onTestFinished(async () => {
+    for (const app of ['walled', 'fencedcopy']) await removeApp(app);
+    await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
+    for (const node of NODES) await must(node, 'rm', '-rf', backups);
+  }, 120_000);
+  await covey('move', APP, '--replica', 'node3', '--yes', '--wait');
+  const renameTwice = async () => {
+    await covey('app', 'rename', APP, 'walled', '--wait');
+    await expectOnlyOffice();
+    await covey('app', 'rename', 'walled', APP, '--wait');
+  };
+  expect(await countLeaksDuring(renameTwice)).toBe(0);
+
+  // The slave uploads the backup, and only that node has the directory.
+  await must('node3', 'mkdir', backups);
+  const setStore = ['covey', 'backup', 'store', backups, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const { exitCode, stderr } = await runOn('node3', setStore, {
+    input: 'RESTIC_PASSWORD=correct horse battery',
+  });
+  expect(exitCode, stderr).toBe(0);
+  await must('node3', 'covey', 'backup', 'create', APP);
+  await removeApp(APP);
+  const restore = (...args: string[]) => must('node3', 'covey', 'backup', 'restore', ...args, '--yes');
+  // The original's hosts and ports are free, so the copy may get them.
+  expect(await countLeaksDuring(() => restore('fencedcopy', '--from', APP))).toBe(0);
+  await removeApp('fencedcopy');
+  expect(await countLeaksDuring(() => restore(APP))).toBe(0);
+  await expectOnlyOffice();
 });
 
 it('asks other clients for the password, and keeps the ports protected when the sites become public', async () => {
