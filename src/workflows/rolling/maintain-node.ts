@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import { type ClusterCalls, isUnknownCall } from '../calls.ts';
 import { prepareDrain } from '../drain.ts';
@@ -158,12 +158,17 @@ async function waitForNode(
   await waitForCluster(maintenance, report);
 }
 
-/** Only lifting the cordon returns a node to DNS, so an operator's cordon is lifted and set again. */
+/** Returns the node to DNS. An operator's cordon stays, or a replica rebuild could choose the node. */
 async function restoreCordon({ node, calls, signal }: NodeMaintenance, cordon: string): Promise<void> {
   if (cordon === 'drained') return;
+  const set = (value: string) => calls.call('Cordon', { node, cordon: value }, signal);
   try {
-    await calls.call('Cordon', { node, cordon: 'none' }, signal);
-    if (cordon !== '') await calls.call('Cordon', { node, cordon }, signal);
+    await set(cordon === '' ? 'none' : 'undrained').catch((thrown) => {
+      // A peer of 0.4.0 returns a node to DNS only if its cordon is lifted.
+      if (asCoveyError(thrown).code === 'invalid') return set('none');
+      throw thrown;
+    });
+    if (cordon !== '') await set(cordon);
   } catch (thrown) {
     // Peers of 0.2.0 have no cordons.
     if (!isUnknownCall(thrown)) throw thrown;

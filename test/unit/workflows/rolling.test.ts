@@ -34,6 +34,9 @@ function createCluster(apps = [app('blog'), app('shop', { slave: 'c' })]) {
     apps,
     nodes,
     log: [],
+    isOld: false,
+    /** The states that the cordon has had. */
+    cordons: new Set(),
     kinds: [],
     findings: [],
     risks: [],
@@ -54,7 +57,10 @@ function createCluster(apps = [app('blog'), app('shop', { slave: 'c' })]) {
     Plan: () => ({ plan: state.plan }),
     WithdrawTraffic: () => ({ pending: [], done: [], warnings: [], waitMs: 0 }),
     Cordon: ({ cordon }) => {
-      nodes[0].cordon = cordon === 'none' ? '' : nodes[0].cordon || cordon;
+      if (cordon === 'undrained' && state.isOld) throw new CoveyError('invalid', 'The value is invalid.');
+      const isLifted = cordon === 'none' || (cordon === 'undrained' && nodes[0].cordon !== 'cordoned');
+      nodes[0].cordon = isLifted ? '' : nodes[0].cordon || cordon;
+      state.cordons.add(nodes[0].cordon);
     },
   };
   const callsWith = (beforeCall) => ({
@@ -110,6 +116,16 @@ function createCluster(apps = [app('blog'), app('shop', { slave: 'c' })]) {
 }
 
 const COMPLETE_RUN = ['blog to b', 'shop to c', 'work with 0 apps', 'blog to a', 'shop to a'];
+
+it.each([
+  [false, ['cordoned']],
+  [true, ['cordoned', '']],
+])("lifts an operator's cordon for a moment only if the peer is old: %s", async (isOld, cordons) => {
+  const cluster = createCluster();
+  Object.assign(cluster, { isOld }).nodes[0].cordon = 'cordoned';
+  await cluster.maintain();
+  expect([[...cluster.cordons], cluster.nodes[0].cordon]).toEqual([cordons, 'cordoned']);
+});
 
 it.each(['', 'cordoned', 'drained'])(
   'restores the apps and the cordon "%s" if the CLI is killed at any call',

@@ -20,17 +20,19 @@ export function cordonHandler({
   logger,
 }: Pick<ClusterContext, 'kv' | 'members' | 'memory' | 'logger'>): RpcHandlers['Cluster']['Cordon'] {
   return async ({ node, cordon: requested }, { signal }) => {
-    if (!['cordoned', 'drained', 'none'].includes(requested))
+    if (!['cordoned', 'drained', 'undrained', 'none'].includes(requested))
       throw new CoveyError('invalid', 'The field `cordon` has an invalid value.', {
-        hint: 'Use "cordoned", "drained" or "none".',
+        hint: 'Use "cordoned", "drained", "undrained" or "none".',
       });
     if (!(await members()).some(({ name, state }) => name === node && state !== 'left'))
       throw nodeNotFoundError(node);
     const key = `${CORDON_PREFIX}${node}`;
     const entry = await kv.get(key, { signal, consistent: true });
     const before = entry ? parseCordon(entry.value) : '';
-    const cordon = requested === 'none' ? '' : requested;
-    if (cordon === '') await restoreTraffic(kv, node, signal);
+    const endsDrain = requested === 'none' || requested === 'undrained';
+    const remaining = requested === 'undrained' && before === 'cordoned' ? before : '';
+    const cordon = endsDrain ? remaining : requested;
+    if (endsDrain) await restoreTraffic(kv, node, signal);
     if (cordon === before || (cordon === 'drained' && before === 'cordoned'))
       return { node, cordon: before, changed: false };
     if (cordon === '') await kv.remove(key, undefined, signal);

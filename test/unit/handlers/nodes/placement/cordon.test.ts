@@ -39,6 +39,16 @@ it("a drain does not weaken an operator's cordon, and lifting removes either kin
   expect(cordons()).toEqual({});
 });
 
+it("the end of a drain returns a node to DNS, and keeps an operator's cordon", async () => {
+  const { kv, set, cordons } = cluster();
+  await set('failed', 'drained');
+  await set('alive', 'cordoned');
+  kv.write('covey/withdrawn/alive', '{}');
+  for (const node of ['alive', 'failed']) await set(node, 'undrained');
+  expect([...kv.entries.keys()]).toEqual(['covey/cordons/alive']);
+  expect(cordons()).toEqual({ alive: 'cordoned' });
+});
+
 it.each([
   ['../other', 'cordoned', 'not-found'],
   ['left', 'cordoned', 'not-found'],
