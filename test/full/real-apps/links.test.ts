@@ -130,6 +130,22 @@ it('fails no request while the database moves, is deployed and restarts', async 
   await reader.expectNoFailedRequest('restart of the database', () => pg.covey('restart', 'pg'));
 });
 
+it('fails no request during a move of the database while queries are always in flight', async () => {
+  let isDone = false;
+  const failures: string[] = [];
+  const clients = Array.from({ length: 12 }, async () => {
+    while (!isDone) await reader.traffic.write().catch((thrown) => failures.push(`${thrown}`));
+  });
+  try {
+    for (const node of ['node2', 'node3']) await pg.covey('move', 'pg', '--to', node, '--wait');
+  } finally {
+    isDone = true;
+    await Promise.all(clients);
+  }
+  expect(failures).toEqual([]);
+  expect((await reader.traffic.audit()).filter(({ isStored }) => !isStored)).toEqual([]);
+});
+
 it('warns in the plans that replace or delete the data of a linked app', async () => {
   expect(await pg.covey('rollback', 'pg', '--plan')).toContain('reader is linked to pg');
   expect(await pg.covey('app', 'destroy', 'pg', '--plan')).toContain('reader is linked to pg');

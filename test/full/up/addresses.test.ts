@@ -209,7 +209,6 @@ it('retains the rules in a rename and in a restore from a backup, and keeps a co
     await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
     for (const node of NODES) await must(node, 'rm', '-rf', backups);
   }, 120_000);
-  await covey('move', APP, '--replica', 'node3', '--yes', '--wait');
   const renameTwice = async () => {
     await covey('app', 'rename', APP, 'walled', '--wait');
     await expectOnlyOffice();
@@ -218,15 +217,16 @@ it('retains the rules in a rename and in a restore from a backup, and keeps a co
   expect(await countLeaksDuring(renameTwice)).toBe(0);
 
   // The slave uploads the backup, and only that node has the directory.
-  await must('node3', 'mkdir', backups);
+  const slave = String(await eventually(async () => (await record(APP))?.slave, Boolean, 120_000));
+  await must(slave, 'mkdir', backups);
   const setStore = ['covey', 'backup', 'store', backups, '--between', '01:00-01:01', '--zone', 'UTC'];
-  const { exitCode, stderr } = await runOn('node3', setStore, {
+  const { exitCode, stderr } = await runOn(slave, setStore, {
     input: 'RESTIC_PASSWORD=correct horse battery',
   });
   expect(exitCode, stderr).toBe(0);
-  await must('node3', 'covey', 'backup', 'create', APP);
+  await must(slave, 'covey', 'backup', 'create', APP);
   await removeApp(APP);
-  const restore = (...args: string[]) => must('node3', 'covey', 'backup', 'restore', ...args, '--yes');
+  const restore = (...args: string[]) => must(slave, 'covey', 'backup', 'restore', ...args, '--yes');
   // The original's hosts and ports are free, so the copy may get them.
   expect(await countLeaksDuring(() => restore('fencedcopy', '--from', APP))).toBe(0);
   await removeApp('fencedcopy');
