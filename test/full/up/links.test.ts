@@ -1,5 +1,6 @@
 // Links of apps without settings and of tenants. `real-apps/links.test.ts` has the main path. In each pair
 // of apps, the front keeps its notes in the store. The tests run in order.
+import { readFile } from 'node:fs/promises';
 import { dump } from 'js-yaml';
 import { afterAll, describe, expect, it } from 'vitest';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../../e2e/registry.ts';
@@ -12,10 +13,13 @@ import {
   NODES,
   type PublishedApp,
   publish,
+  requestVia,
+  rootCertificate,
   runOn,
 } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, postForm, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+import { failuresDuring } from '../../real-apps/traffic.ts';
 
 const cleanup = new AsyncDisposableStack();
 afterAll(() => cleanup.disposeAsync());
@@ -73,6 +77,27 @@ describe('apps without settings', () => {
     const { stdout, stderr } = await covey('node1', 'rollback', front.name, '--yes');
     expect(stdout + stderr).toContain('whose data is not in the snapshots');
     await expectNotes();
+  });
+
+  it('lets a request that is waiting for the target finish before the target stops', async () => {
+    const server = await readFile(`${NOTES_TEMPLATE}/server.pl`, 'utf8');
+    const slow = server.replace('    my ($status, $body) =', "    sleep 2 if $path eq '/notes';\n$&");
+    expect(slow).not.toBe(server);
+    await publish('linkstore', { files: { 'server.pl': slow } });
+    await deploy('node1', store.http);
+    const ca = await rootCertificate('node3');
+    const statuses = new Set<number>();
+    // Unlike Miniflux, this client does not repeat an interrupted query.
+    const read = async () =>
+      statuses.add((await requestVia('node3', { host: HOST, path: '/notes', ca })).status);
+    // A single stop may fall between two requests.
+    const stopRepeatedly = async () => {
+      for (const node of ['node2', 'node1']) {
+        await cli('move', store.name, '--to', node, '--replica', 'node3');
+        for (let count = 0; count < 2; count++) await cli('restart', store.name);
+      }
+    };
+    expect([await failuresDuring(stopRepeatedly, read), [...statuses]]).toEqual([[], [200]]);
   });
 
   it('restores the link with the backup of a destroyed app', async () => {
