@@ -25,6 +25,7 @@ import { DEPLOY_REQUEST_DEFAULTS } from '../../../../src/workflows/deploy-reques
 import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
+import { viewOfRecords } from '../../../support/records.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'anna', role: 'admin' } } as const;
@@ -119,7 +120,10 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     },
     members: async () =>
       names.map((name) => ({ name, address: '10.0.0.1', state: down.includes(name) ? 'failed' : 'alive' })),
-    memory: { nodes: () => names.map((name) => ({ name, reachable: !down.includes(name), load })) },
+    memory: {
+      nodes: () => names.map((name) => ({ name, reachable: !down.includes(name), load })),
+      view: () => viewOfRecords(new Map()),
+    },
     performerFor: () => ({ run, undo: async () => undefined }),
     peer: fakePeers({
       Snapshots: async () => ({}),
