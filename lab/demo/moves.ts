@@ -18,7 +18,7 @@ interface Volume {
  * automatic failover, and boot the machine again.
  */
 export async function runMoveSteps(book: GuestBook): Promise<void> {
-  await runStep('Move the app and its data to node2, with node1 as its slave', async () => {
+  await runStep('Move the app and its data to node2, with node1 as its replica', async () => {
     const stopMeasuring = measureLongestWait('node3');
     const { exitCode, output } = await covey(
       'node3',
@@ -91,7 +91,7 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
 
   await runStep('Check that covey has created a new replica', async () => {
     const risk = await until('a new replica', riskOf(book), (found) => found?.failover === 'automatic');
-    return `${risk?.slave} is the new slave. The app would fail over again.`;
+    return `${risk?.slave} is the new replica. The app would fail over again.`;
   });
 }
 

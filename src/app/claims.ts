@@ -318,7 +318,7 @@ export function findMoveObstacle(
   if (other.record.master === before.master || other.record.slave !== master) return undefined;
   return {
     what: `${theirs} on ${other.record.master}, and ${master} has replicas from both apps`,
-    cure: `Bring ${before.master} back online, or deploy ${other.name} with a different slave and a different name for its volume.`,
+    cure: `Bring ${before.master} back online, or deploy ${other.name} with a different replica and a different name for its volume.`,
   };
 }
 

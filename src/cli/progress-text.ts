@@ -131,7 +131,7 @@ export function outcomeLines(
   }
   if (outcome.formerSlave !== '' && !warnings.hasShown('slave-removed', outcome.app)) {
     lines.push(
-      `warning: ${outcome.formerSlave} is no longer the slave. The app has no slave, so its volumes are not replicated.`,
+      `warning: ${outcome.formerSlave} is no longer the replica. The app has no replica, so its volumes are not replicated.`,
     );
   }
   return [...lines, ...savedDataLines(outcome)];

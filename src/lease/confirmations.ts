@@ -48,7 +48,7 @@ export function createLeaseConfirmations(
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
       if (!signal.aborted && logFilter.isNew(message, slave))
-        logger.warn(`The slave ${slave} does not confirm the failover lease: ${message}`);
+        logger.warn(`The replica ${slave} does not confirm the failover lease: ${message}`);
     } finally {
       deadline.done();
     }

@@ -81,7 +81,7 @@ export function createLeaseEnforcer(deps: EnforcerDeps): LeaseEnforcer {
     for (const { app, freezeAt } of frozen) {
       // An app that has had no lease since the boot has not been running.
       if (open.has(app) || !Number.isFinite(freezeAt)) continue;
-      logger.warn({ app }, 'Pausing the app because the lease is overdue, so its slave may take over');
+      logger.warn({ app }, 'Pausing the app because the lease is overdue, so its replica may take over');
       record(app, { since: Date.now() - (time.now() - freezeAt), isKilled: false });
     }
     for (const [app, interruption] of open) {

@@ -38,7 +38,7 @@ export function chooseNodes(
     });
   const master = request.master || current?.master || chooseFirstMaster(request, nodes, needs);
   if (request.slave === master)
-    throw new CoveyError('invalid', `${master} cannot be both the master and the slave.`, {
+    throw new CoveyError('invalid', `${master} cannot be both the master and the replica.`, {
       hint: 'Specify two different nodes with `--master` and `--replica`.',
     });
   const withSlave = (slave: string) => ({ master, slave, warnings: [] });

@@ -152,7 +152,7 @@ export function separationWarnings(
         node: app.slave,
         subject: other.name,
         message: `${app.name} shares the ${resource} with ${other.name}, but they would fail over to different nodes: ${app.slave} and ${other.slave}.`,
-        fix: `To give them the same slave, run \`${isMoving && live.includes(other.slave) ? joinCommand(app, other) : commandFor(other, 'slave')}\` afterwards.${linkAdvice(resource)}`,
+        fix: `To give them the same replica, run \`${isMoving && live.includes(other.slave) ? joinCommand(app, other) : commandFor(other, 'slave')}\` afterwards.${linkAdvice(resource)}`,
       }),
     ),
   ];

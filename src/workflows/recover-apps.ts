@@ -82,7 +82,7 @@ function dataObstacleOf(
         `${rejoinHint(app)} Otherwise run \`covey app destroy ${shellQuote(name)} --lost\` and ` +
         `${hasData ? 'restore it from a backup (docs/guides/backups.md, "Restore from a backup")' : 'deploy it again'}.`,
     });
-  if (slave === '' || isLost(slave)) return withoutReplica('It has no surviving slave.');
+  if (slave === '' || isLost(slave)) return withoutReplica('It has no surviving replica.');
   if (importing) return withoutReplica('Its import has not finished.');
   if (missingVolumes.length > 0)
     return withoutReplica(`${slave} has no replica of volume ${missingVolumes.join(', volume ')}.`);

@@ -70,7 +70,7 @@ const moveArgs = (app: Named, { old, next }: Roles): string[] => [
 
 /** The possible operations, as CLI arguments. `goes` is the destination if the app moves. */
 const OPERATIONS = {
-  'goes to its slave': { goes: 'slave', argv: (app, roles) => [...moveArgs(app, roles), '--update'] },
+  'goes to its replica': { goes: 'slave', argv: (app, roles) => [...moveArgs(app, roles), '--update'] },
   'goes to the third node': { goes: 'third', argv: moveArgs },
   'goes with its commit': {
     goes: 'slave',

@@ -57,7 +57,7 @@ describe('an impossible deploy is rejected and changes nothing', () => {
       'master = replica',
       () => [app.http, 'master', '--master', 'node1', '--replica', 'node1'],
       65,
-      /node1 cannot be both the master and the slave/,
+      /node1 cannot be both the master and the replica/,
     ],
     ['no branch', () => [app.http, '', '--master', 'node1'], 65, /[Bb]ranch/],
     ['unknown branch', () => [app.http, 'nowhere', '--master', 'node1'], 66, /nowhere/],

@@ -149,7 +149,7 @@ async function waitUntilHealthy(): Promise<void> {
       if (slave !== null) return [];
       const member = members[index] as FleetApp;
       const argv = ['app', 'deploy', member.app.http, 'master', '--master', master, '--replica', free];
-      return [{ member, what: 'gets a slave', argv, roles: { old: master, next: master, third: free } }];
+      return [{ member, what: 'gets a replica', argv, roles: { old: master, next: master, third: free } }];
     },
   );
   await runWithoutFaults(addSlaves);

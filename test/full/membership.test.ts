@@ -189,7 +189,7 @@ describe('a fourth machine', () => {
     const { exitCode, stderr } = await covey('node2', 'node', 'remove', NEW_NODE);
     expect([exitCode, stderr]).toEqual([
       72,
-      expect.stringContaining(`${NEW_NODE} is still the slave of ${shortName(app)}.`),
+      expect.stringContaining(`${NEW_NODE} is still the replica of ${shortName(app)}.`),
     ]);
   });
 

@@ -172,7 +172,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
         slave,
         restartOn: slave,
         failover: slave ? 'automatic' : 'none',
-        reason: slave ? '' : 'it has no slave',
+        reason: slave ? '' : 'it has no replica',
         atRiskSeconds: slave ? 12 + ((at * 17) % 40) : -1,
         capacity: slave && 'ok',
         unreplicated: [],

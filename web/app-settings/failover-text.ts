@@ -14,8 +14,8 @@ export function describeDurable({ durable }: FailoverSettings): string | undefin
   if (!durable) return undefined;
   const mode =
     durable === 'strict'
-      ? t('Writes wait for the slave, and are rejected without it.')
-      : t('Writes wait for the slave while it is available.');
+      ? t('Writes wait for the replica, and are rejected without it.')
+      : t('Writes wait for the replica while it is available.');
   return `${mode} ${translateTerm(DURABLE_LIMITS_TEXT)}`;
 }
 
@@ -23,5 +23,5 @@ export function describeDurable({ durable }: FailoverSettings): string | undefin
 export function describeFailoverSettings({ automatic, suspension, afterMs }: FailoverSettings): string {
   if (suspension) return translateTerm(FAILOVER_SUSPENSION_TEXTS[suspension] ?? suspension);
   if (!automatic) return t('If the master is lost, the app is down until you fail over.');
-  return `${t('The slave starts the app {} after the master is lost.', formatTimeSpan(afterMs))} ${FAILOVER_COST}`;
+  return `${t('The replica starts the app {} after the master is lost.', formatTimeSpan(afterMs))} ${FAILOVER_COST}`;
 }

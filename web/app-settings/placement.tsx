@@ -59,7 +59,7 @@ export function PlacementCard({ app }: { app: App }) {
       <Facts
         facts={[
           [t('Master'), app.master],
-          [t('Slave'), app.slave || t('None')],
+          [t('Replica'), app.slave || t('None')],
           [
             t('Failover'),
             settings && (

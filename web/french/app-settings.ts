@@ -29,27 +29,27 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   'Also rename the domain {}': 'Renommer aussi le domaine {}',
   'Failover becomes automatic when the cluster has three nodes, of which one can be a witness.':
     'Le basculement devient automatique dès que le cluster compte trois nœuds, dont l’un peut être un témoin.',
-  'Failover becomes automatic when you give the app a slave.':
-    'Le basculement devient automatique dès que l’application a un esclave.',
+  'Failover becomes automatic when you give the app a replica.':
+    'Le basculement devient automatique dès que l’application a une réplique.',
   'Failover cannot be automatic while a volume has the label `covey.replicate: "off"`.':
     'Le basculement ne peut pas être automatique tant qu’un volume porte le label `covey.replicate: "off"`.',
   'Failover becomes automatic when the import has finished.':
     'Le basculement devient automatique à la fin de l’import.',
   'Durable writes': 'Écritures durables',
-  'Writes wait for the slave, and are rejected without it.':
-    'Les écritures attendent l’esclave, et sont refusées sans lui.',
-  'Writes wait for the slave while it is available.':
-    'Les écritures attendent l’esclave tant qu’il est disponible.',
+  'Writes wait for the replica, and are rejected without it.':
+    'Les écritures attendent la réplique, et sont refusées sans elle.',
+  'Writes wait for the replica while it is available.':
+    'Les écritures attendent la réplique tant qu’elle est disponible.',
   'Durable writes do not cover background jobs, WebSockets, TCP ports, data in memory, or writes after the start of a response.':
     'Les écritures durables ne couvrent ni les tâches de fond, ni les WebSockets, ni les ports TCP, ni les données en mémoire, ni les écritures après le début d’une réponse.',
   'A failover loses the writes since the last replication.':
     'Un basculement perd les écritures depuis la dernière réplication.',
-  'With automatic failover, the app pauses while its master reaches neither its slave nor a majority of the nodes.':
-    'Avec le basculement automatique, l’application se met en pause tant que son maître ne peut joindre ni son esclave ni la majorité des nœuds.',
+  'With automatic failover, the app pauses while its master reaches neither its replica nor a majority of the nodes.':
+    'Avec le basculement automatique, l’application se met en pause tant que son maître ne peut joindre ni sa réplique ni la majorité des nœuds.',
   'If the master is lost, the app is down until you fail over.':
     'Si le maître est perdu, l’application reste indisponible jusqu’à ce que vous la basculiez.',
-  'The slave starts the app {} after the master is lost.':
-    'L’esclave démarre l’application {} après la perte du maître.',
+  'The replica starts the app {} after the master is lost.':
+    'La réplique démarre l’application {} après la perte du maître.',
   Configure: 'Configurer',
   'Each new commit of the branch is deployed.': 'Chaque nouveau commit de la branche est déployé.',
   'New commits are deployed only on request.': 'Les nouveaux commits ne sont déployés que sur demande.',
@@ -122,7 +122,6 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   'Failover tested {}': 'Basculement testé {}',
   'The last failover test failed': 'Le dernier test de basculement a échoué',
   Master: 'Maître',
-  Slave: 'Esclave',
   Failover: 'Basculement',
   Manual: 'Manuel',
   'Not replicated': 'Non répliqué',

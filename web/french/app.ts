@@ -83,7 +83,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   'Code and data': 'Code et données',
   'Code only (keep the current data)': 'Code uniquement (conserver les données actuelles)',
   'Data only': 'Données uniquement',
-  'Slave: stores a replica for failover': 'Esclave : héberge une réplique pour le basculement',
+  'Replica: stores a copy of the data for failover':
+    'Réplique : héberge une copie des données pour le basculement',
   'Choose a node': 'Choisir un nœud',
   'Source app': 'Application source',
   'Choose an app': 'Choisir une application',

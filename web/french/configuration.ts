@@ -125,8 +125,8 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'External volume': 'Volume externe',
   'The compose file declares no data.': 'Le fichier compose ne déclare aucune donnée.',
   'Not protected': 'Sans protection',
-  'Without a slave, the data exists only on the master.':
-    'Sans esclave, les données n’existent que sur le maître.',
+  'Without a replica, the data exists only on the master.':
+    'Sans réplique, les données n’existent que sur le maître.',
   'Volumes are replicated to {} every {}.': 'Les volumes sont répliqués sur {} toutes les {}.',
   'Replicated volume': 'Volume répliqué',
   'Cache, not replicated': 'Cache, non répliqué',
@@ -195,7 +195,7 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'Git repository': 'Dépôt git',
   'Import from a server': 'Importer depuis un serveur',
   'Your role cannot create apps.': 'Votre rôle ne permet pas de créer des applications.',
-  'Slave: stores a replica': 'Esclave : héberge une réplique',
+  'Replica: stores a copy of the data': 'Réplique : héberge une copie des données',
   'Content of the .env file': 'Contenu du fichier .env',
   'Line {}: {}': 'Ligne {} : {}',
   'Write NAME=VALUE, and close all quotes.': 'Écrivez NOM=VALEUR et fermez tous les guillemets.',

@@ -35,7 +35,7 @@ export function DataFields({ summary, ...form }: DraftProps & { summary: Summary
       ))}
       {summary.slave === '' && (
         <small class="toned" data-tone="warn">
-          {t('Without a slave, the data exists only on the master.')}
+          {t('Without a replica, the data exists only on the master.')}
         </small>
       )}
       {summary.slave !== '' && intervalMs > 0 && (

@@ -28,7 +28,7 @@ export function PlacementFields({ draft, set, summary }: DraftProps & { summary:
           onChange={(master) => set({ master, slave: master === draft.slave ? '' : draft.slave })}
         />
         <SelectField
-          label={t('Slave: stores a replica')}
+          label={t('Replica: stores a copy of the data')}
           options={[
             automatic('slave'),
             ...nodes.filter(([name]) => name !== draft.master),

@@ -80,7 +80,7 @@ function ActionForm({ action, fields, set }: FormProps) {
   };
   const slaveField = (app: App, none: string) => (
     <SelectField
-      label={t('Slave: stores a replica for failover')}
+      label={t('Replica: stores a copy of the data for failover')}
       value={fields.slave}
       options={[['', none], ...nodeOptions(app, fields.master)]}
       onChange={(slave) => set({ slave })}

@@ -161,7 +161,7 @@ export function failoverWarnings(
   if (limits === undefined) return [];
   const schedules = schedulesOf(volumes);
   const needsSlave = createWarning('failover-no-slave', {
-    message: 'Automatic failover is not possible, because the app has no slave.',
+    message: 'Automatic failover is not possible, because the app has no replica.',
     fix: 'Deploy with `--replica NODE`.',
   });
   const slaveWarnings = slave === null ? [needsSlave] : [];

@@ -34,11 +34,11 @@ export const takeoverExtension = z.strictObject({
     .string()
     .default(DEFAULT_FAILOVER_DELAY)
     .superRefine(refineWith(parseDelay))
-    .describe('How long the master must be unreachable before the slave takes over.'),
+    .describe('How long the master must be unreachable before the replica takes over.'),
   'max-age': z
     .string({ error: 'must be the maximum age of the replicas, such as "1h"' })
     .superRefine(refineWith(parseMaxAge))
-    .describe('The maximum age of the replicas from which the slave starts the app, such as "1h".'),
+    .describe('The maximum age of the replicated data from which the replica starts the app, such as "1h".'),
 });
 
 /** Converts `x-covey.takeover` to its stored form. */

@@ -43,7 +43,7 @@ export const coveyExtensionSchema = z
     ...settingsKeys.shape,
     takeover: takeoverExtension
       .nullish()
-      .describe('Enables automatic takeover (failover) by the slave if the master is unreachable.'),
+      .describe('Enables automatic takeover (failover) by the replica if the master is unreachable.'),
     shared: z.array(z.string()).nullish().describe('External volumes that other apps may also write to.'),
     cron: cronExtension.nullish().describe('Cron jobs, by name.'),
     update: updateExtension.nullish().describe('The schedule for image updates.'),

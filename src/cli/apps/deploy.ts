@@ -8,7 +8,7 @@ import { PLAN_HELP, REQUEST_ID_HELP, replicaOption, WAIT_HELP } from '../options
 const help = `
 A failed deploy is undone. If \`--master\` differs from the current master, the
 app moves there with its replicated volumes. If you specify \`--master\` without
-\`--replica\`, the app has no slave afterwards, unless covey rebuilds its replica.
+\`--replica\`, the app has no replica afterwards, unless covey rebuilds one.
 
 A failover (takeover) with \`--from-replica\` loses the writes since the last
 replication.
@@ -28,7 +28,7 @@ export function deployCommand(): Command {
     .argument('<branch>', 'branch or tag to deploy')
     .option(
       '--master <node>',
-      'run the app on this node; required for a new app (default: its current master and slave)',
+      'run the app on this node; required for a new app (default: its current master and replica)',
     )
     .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node'))
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')

@@ -11,8 +11,8 @@ import { type CliSession, withPeer } from '../session.ts';
 import { durableLines } from './failover-text.ts';
 
 const help = `
-The response to a writing request then waits until the slave has the write, so
-that a failover loses nothing that a client saw confirmed. While the slave is
+The response to a writing request then waits until the replica has the write, so
+that a failover loses nothing that a client saw confirmed. While the replica is
 gone, \`on\` confirms writes without it and prevents an automatic failover, and
 \`strict\` rejects them with status 503. No container is restarted. Each run
 replaces the paths.
@@ -30,9 +30,11 @@ interface Options {
 
 export function durableCommand(): Command {
   return new Command('durable')
-    .description('confirm writes only after the slave has them')
+    .description('confirm writes only after the replica has them')
     .argument('<app>', APP_HELP)
-    .addArgument(new Argument('<mode>', 'whether writes wait for the slave').choices(['on', 'strict', 'off']))
+    .addArgument(
+      new Argument('<mode>', 'whether writes wait for the replica').choices(['on', 'strict', 'off']),
+    )
     .option('--path <path>', 'also treat GET below this path as a write (repeatable)', collectRepeatedOption)
     .option(
       '--except <path>',

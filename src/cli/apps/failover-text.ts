@@ -47,7 +47,7 @@ const isOrBecomesAutomatic = ({ automatic, suspension }: FailoverSettings): bool
 
 function automaticLines({ afterMs, maxAgeMs, intervalMs }: FailoverSettings): string[] {
   const limit = intervalMs > 0 ? `, unless its replica is older than ${formatDuration(maxAgeMs)}` : '';
-  return [`The slave starts the app ${formatDuration(afterMs)} after the master is lost${limit}.`];
+  return [`The replica starts the app ${formatDuration(afterMs)} after the master is lost${limit}.`];
 }
 
 function lossText({ intervalMs, followsWrites, durable }: FailoverSettings): string {
@@ -62,12 +62,12 @@ export function durableLines({ durable, durablePaths, durableExcept }: FailoverS
   if (!durable) return [];
   return [
     DURABLE_LIMITS_TEXT,
-    'The response to each request other than GET, HEAD and OPTIONS waits until the slave has its data.',
+    'The response to each request other than GET, HEAD and OPTIONS waits until the replica has its data.',
     ...(durablePaths.length > 0 ? [`So does every response below ${durablePaths.join(', ')}.`] : []),
     ...(durableExcept.length > 0 ? [`No response below ${durableExcept.join(', ')} waits.`] : []),
     durable === 'strict'
-      ? 'While the slave is gone, these requests get status 503.'
-      : 'While the slave is gone, they are confirmed without it, and the app does not fail over automatically.',
+      ? 'While the replica is gone, these requests get status 503.'
+      : 'While the replica is gone, they are confirmed without it, and the app does not fail over automatically.',
   ].map(sanitizeLine);
 }
 

@@ -15,9 +15,9 @@ import { failoverLines } from './failover-text.ts';
 
 const switchHelp = {
   on: `
-The slave starts the app if the master is lost, and covey replaces a missing
+The replica starts the app if the master is lost, and covey replaces a missing
 replica. A failover loses the writes since the last replication, and the app
-pauses while its master reaches neither its slave nor a majority of the nodes.
+pauses while its master reaches neither its replica nor a majority of the nodes.
 It takes effect in a cluster of three or more nodes. No container is restarted.
 
 Examples:
@@ -32,8 +32,8 @@ Example:
 };
 
 const testHelp = `
-The slave compares its newest replica with the master, and repairs it if they
-differ. It also starts an isolated copy of the app from that replica, waits
+The replica compares its newest data with the master's, and repairs it if they
+differ. It also starts an isolated copy of the app from that data, waits
 until the copy's sites respond, and removes the copy. The live app is not
 affected. \`covey status\` shows the last result.
 
@@ -44,7 +44,7 @@ Examples:
 
 const nowHelp = `
 Use this if the master is lost, after you have made sure that it is off. The
-slave starts the running release from its newest replica, which loses the writes
+replica starts the running release from its newest data, which loses the writes
 since the last replication. To fail over to another node, use
 \`covey move --from-replica\`.
 
@@ -84,7 +84,7 @@ export function setFailoverCommand(state: 'on' | 'off'): Command {
       'do not fail over to an older replica (default: 3 replication intervals, at least 15m)',
     )
     .option('--rebuild', 'replace a missing replica automatically (default with `on`)')
-    .option('--no-rebuild', 'leave the choice of a new slave to the operator')
+    .option('--no-rebuild', 'leave the choice of a new replica to the operator')
     .option('--plan', PLAN_HELP)
     .option('--wait', WAIT_HELP)
     .addHelpText('after', switchHelp[state])
@@ -104,7 +104,7 @@ export function testFailoverCommand(): Command {
 
 export function failoverNowCommand(): Command {
   return new Command('now')
-    .description('fail an app over to its slave, because its master is lost')
+    .description('fail an app over to its replica, because its master is lost')
     .argument('<app>', APP_HELP)
     .option('--yes', 'skip the confirmation')
     .option('--plan', PLAN_HELP)
@@ -171,7 +171,7 @@ function failOverNow(name: string, options: Options, command: Command): Promise<
   const request = async (session: CliSession) => {
     const { name: app, repo, branch, master, slave } = await findDeployedApp(name, session);
     if (slave === '')
-      throw new CoveyError('refused', `${app} cannot fail over, because it has no slave.`, {
+      throw new CoveyError('refused', `${app} cannot fail over, because it has no replica.`, {
         hint: `If its master ${master} is lost, start that node, or run \`covey snapshot list ${app}\` to look for a replica on another node.`,
       });
     target = slave;

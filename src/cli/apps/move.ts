@@ -23,14 +23,15 @@ is not the running commit. Replicated volumes move with the app. Other volumes
 start empty. The app is stopped from the final data transfer until it is healthy
 on the new master.
 
-By default, the app keeps its slave. If you move the app to its slave, the old
-master becomes the slave. To change only the slave, pass the current master to
-\`--to\`, with \`--replica\` or \`--no-replica\`. That does not restart the app.
+By default, the app keeps its replica. If you move the app to its replica, the
+old master becomes the replica. To change only the replica, pass the current
+master to \`--to\`, with \`--replica\` or \`--no-replica\`. That does not restart the
+app.
 
 If the master is lost, \`--from-replica\` fails over (takeover): the running
 commit starts from the replicas on the new master. This loses the writes since
 the last replication. Pass \`--replica\` to replicate to another node afterwards.
-\`covey failover now\` is the short form for a failover to the slave.
+\`covey failover now\` is the short form for a failover to the replica.
 
 Examples:
   covey move shop --to node2 --plan
@@ -113,7 +114,7 @@ async function assertRepeated(
       return;
   }
   throw new CoveyError('invalid', `${app.name} is already on ${app.master}.`, {
-    hint: 'Choose another node with `--to`. To change only the slave, add `--replica NODE`.',
+    hint: 'Choose another node with `--to`. To change only the replica, add `--replica NODE`.',
   });
 }
 

@@ -72,7 +72,7 @@ export function preview(): Command {
     )
     .option(
       '--master <node>',
-      "run the preview on this node (default: the app's slave, or its master if it has no slave)",
+      "run the preview on this node (default: the app's replica, or its master if it has no replica)",
     )
     .option('--no-data', "start with empty volumes instead of a copy of the app's data")
     .option('--wait', 'wait if another operation has locked the app or the preview, instead of failing')

@@ -28,8 +28,8 @@ const MAX_LISTED_FILES = 5;
 const help = `
 Sends the branch's commits to the cluster, which stores them, and deploys the
 newest one. Uncommitted changes are not deployed. If you specify \`--master\`
-without \`--replica\`, the app has no slave afterwards, unless covey rebuilds its
-replica.
+without \`--replica\`, the app has no replica afterwards, unless covey rebuilds
+one.
 
 Examples:
   covey app push --master node1 --replica node2
@@ -41,7 +41,7 @@ export function pushCommand(): Command {
     .description('deploy the local git repository, without a git server')
     .option(
       '--master <node>',
-      'run the app on this node; required for a new app (default: its current master and slave)',
+      'run the app on this node; required for a new app (default: its current master and replica)',
     )
     .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node'))
     .option(

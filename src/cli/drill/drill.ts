@@ -60,7 +60,7 @@ export function drill(): Command {
   return new Command('drill')
     .description('count failed requests during a test redeploy and move')
     .argument('<app>', APP_HELP)
-    .option('--to <node>', 'move the app to this node (default: its slave, or else another live node)')
+    .option('--to <node>', 'move the app to this node (default: its replica, or else another live node)')
     .option('--redeploy-only', 'redeploy the app without moving it')
     .option(
       '--rate <n>',

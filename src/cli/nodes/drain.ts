@@ -53,14 +53,14 @@ Cordons the node, removes it from the DNS records that covey manages, and waits
 for their TTL. Both last until you run \`covey node uncordon\`.
 
 Then moves the apps one at a time, as \`covey move\` does. Each app moves to its
-slave if the slave can run it. Otherwise it moves to the \`--to\` node, or to a
-node with enough memory and disk space. If a move fails, covey continues with
+replica if the replica can run it. Otherwise it moves to the \`--to\` node, or to
+a node with enough memory and disk space. If a move fails, covey continues with
 the other apps. Run the command again to move the remaining ones.
 
-By default, the node stays a slave, and becomes the slave of each moved app that
-had one. This suits a reboot, because replication catches up afterwards. To
+By default, the node stays a replica, and becomes the replica of each moved app
+that had one. This suits a reboot, because replication catches up afterwards. To
 remove the node permanently, pass \`--replicas\`. covey then assigns the replicas
-to other nodes. If no other node is available, the app has no slave.
+to other nodes. If no other node is available, the app has no replica.
 
 Services whose \`covey.nodes\` label names the node stay on it. The plan and the
 result list their apps. covey moves nothing if a service with the \`covey.quorum\`
@@ -75,7 +75,7 @@ export function drain(): Command {
   return new Command('drain')
     .description('move all apps off a node')
     .argument('<node>', 'node to drain')
-    .option('--to <node>', 'target for the apps that cannot move to their slave')
+    .option('--to <node>', 'target for the apps that cannot move to their replica')
     .option('--replicas', 'also move the replicas off the node')
     .option('--same-commit', "deploy each app's running commit instead of the newest commit of its branch")
     .option('--wait', 'wait if another operation has locked an app, instead of failing its move')
@@ -229,7 +229,7 @@ function planText({ node, moves, replicas, services, failed, warnings = [] }: Dr
   ]);
   return [
     formatTable(['APP', 'MASTER', 'SLAVE'], rows, `No apps to move off ${node}.`),
-    ...(replicas.length === 0 ? [] : [`${node} remains the slave of: ${replicas.join(', ')}`]),
+    ...(replicas.length === 0 ? [] : [`${node} remains the replica of: ${replicas.join(', ')}`]),
     ...(services.length === 0
       ? []
       : [

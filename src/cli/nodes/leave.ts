@@ -9,7 +9,7 @@ import { formatTitledList, sanitizeLine } from '../output.ts';
 const LEAVE_TIMEOUT_MS = 24 * HOUR_MS;
 
 const help = `
-The node must not be the master or slave of any app, so first run
+The node must not be the master or replica of any app, so first run
 \`covey node drain NODE --replicas\`. You can run this command on any node.
 
 If the node has the only copy of retained snapshots, the command waits until

@@ -6,10 +6,10 @@ import { callAndPrint } from '../call-and-print.ts';
 const REMOVE_TIMEOUT_MS = 30_000;
 
 const help = `
-The node must be down and must not be the master or slave of any app. First fail
-over its apps with \`covey failover now\`, or remove them with
-\`covey app destroy --lost\`. Assign another slave to the apps that replicated to
-it. Make sure that the machine stays off, or it will rejoin as an empty node.
+The node must be down and must not be the master or replica of any app. First
+fail over its apps with \`covey failover now\`, or remove them with
+\`covey app destroy --lost\`. Assign another replica to the apps that replicated
+to it. Make sure that the machine stays off, or it will rejoin as an empty node.
 
 After \`covey node leave\`, this command removes the node's name from the member
 list of every node. If some nodes are unreachable, the error names them. Run the

@@ -6,6 +6,7 @@ import type { PastOperation__Output as PastOperation } from '../../generated/cov
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { nodeRoleText } from '../../lib/failover-texts.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { updateScheduleText } from '../../lib/update-schedule-text.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -76,7 +77,10 @@ function recordText(
     ['updates', record.updates ? updateScheduleText(record.updates) : ''],
     ['owner', record.owner],
     ['limits', limitsText(record)],
-    ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (unreachable)`]),
+    ...nodes.map(({ name, role, reachable }) => [
+      nodeRoleText(role),
+      reachable ? name : `${name} (unreachable)`,
+    ]),
     ['local data', unreplicatedText(record)],
     ['state', record.error !== '' ? 'error' : appStateText(record)],
     ['stopped', stopText(record)],

@@ -84,7 +84,7 @@ function slaveRemovalNote({ outcome, takeover, fromSlave, toMaster, toSlave }: P
   // The slave became the master, so it was not removed.
   if (takeover && fromSlave === toMaster) return '';
   const isRemoved = outcome === 'done' && fromSlave !== '' && toMaster !== '' && toSlave === '';
-  return isRemoved ? `This operation removed ${fromSlave} as the slave, because no slave was specified.` : '';
+  return isRemoved ? `This operation removed ${fromSlave} as the replica, because none was specified.` : '';
 }
 
 const placementText = (master: string, slave: string): string =>

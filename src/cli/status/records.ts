@@ -99,7 +99,7 @@ function conflictsTable(all: readonly DisputedRecord[]): string {
 function summaryText(summary: RecordSummary | null): string {
   if (summary === null) return 'no record';
   const { master, slave, commit, deployDate } = summary;
-  const placement = slave === '' ? master : `${master}, slave ${slave}`;
+  const placement = slave === '' ? master : `${master}, replica ${slave}`;
   return [placement, commit.slice(0, 8), formatDeployTime(deployDate)]
     .filter((part) => part !== '')
     .join(', ');

@@ -133,7 +133,7 @@ function imageVolumeLines(
 ): string[] {
   const { paths = [], slave } = plan?.summary ?? {};
   const wasShown = (path: string) => shown?.summary?.paths.some((each) => each.path === path);
-  const effect = slave ? `is replicated to ${slave}` : 'has no replica, because the app has no slave';
+  const effect = slave ? `is replicated to ${slave}` : 'is not replicated, because the app has no replica';
   return paths
     .filter(({ path, mounts, protection }) => protection === 'replicated' && mounts.includes(path))
     .filter(({ path, volume }) => !stored?.volumes.includes(volume) && !wasShown(path))
@@ -266,7 +266,7 @@ function planSummaryLines(plan: Plan, { stored, isAdoption, isBrief = false }: S
   // A change of only the slave has no summary.
   if (!summary) return [`app: ${app}`];
   const { master, slave } = summary;
-  const slaveText = slave === '' ? 'no slave: the data has no replica' : `${slave} (slave)`;
+  const slaveText = slave === '' ? 'no replica: the data is on one node only' : `${slave} (replica)`;
   const describeFailover = isBrief ? briefFailoverLines : failoverLines;
   const isNewVolume = (volume: string) => !isAdoption && !stored?.volumes.includes(volume);
   return [

@@ -138,7 +138,7 @@ function protectionText(path: PrintablePath, { hasReplica = true, isNewVolume }:
   const { protection, unprotected, seed, seedIsEmpty, volume = '' } = path;
   const text =
     protection === 'replicated' && !hasReplica
-      ? 'on the master only (no slave)'
+      ? 'on the master only (no replica)'
       : (PROTECTION[protection] ?? protection);
   if (unprotected) return `NOT PROTECTED, ${text}`;
   if (protection !== 'replicated' || isNewVolume?.(volume) === false) return text;

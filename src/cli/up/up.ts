@@ -48,7 +48,7 @@ export function upCommand(): Command {
     "deploy this branch or tag of the URL (default: the repository's default branch)",
   );
   addProtectionFlags(command)
-    .option('--durable', 'confirm a writing request only after the slave has its data')
+    .option('--durable', 'confirm a writing request only after the replica has its data')
     .option('--no-durable', 'confirm writing requests at once (default for a new app)')
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--force-recreate', 'replace all services, including those that are unchanged')

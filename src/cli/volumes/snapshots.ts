@@ -59,7 +59,7 @@ function spaceText(app: string, { snapshots, space, problems }: SnapshotsReply):
   ]);
   const advice = [
     '',
-    'On a node without the live volume, such as a slave, the size includes the current data.',
+    'On a node without the live volume, such as a replica, the size includes the current data.',
     freeSnapshotSpaceAdvice(app),
     `To delete safety snapshots, or those of a destroyed app, run \`covey snapshot remove ${shellQuote(app)} --all\`.`,
   ];

@@ -94,7 +94,7 @@ export function chooseNewSlave(
   blockedSlaves: readonly string[] = [],
 ): NodeChoice {
   const nodes = nodeCandidates(state).map((node) =>
-    node.name === record.slave ? { ...node, exclusion: node.exclusion ?? 'is the current slave' } : node,
+    node.name === record.slave ? { ...node, exclusion: node.exclusion ?? 'is the current replica' } : node,
   );
   const companions = companionsOf(name, sharingAppsOf(state));
   return chooseSlave(record.master, nodes, {

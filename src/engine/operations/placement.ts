@@ -2,6 +2,7 @@ import { isEarlierData } from '../../app/lifetime.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { nodeRoleText } from '../../lib/failover-texts.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { formatVolumeList } from '../planner/snapshot-choice.ts';
 
@@ -13,12 +14,16 @@ export function liveMember(role: 'master' | 'slave', name: string, members: read
   const member = members.find((each) => each.name === name);
   if (!member) {
     const names = members.map((each) => each.name).join(', ');
-    throw new CoveyError('invalid', `Cannot use ${name} as the ${role}: there is no such node.`, {
-      hint: `Choose one of these nodes: ${names}.`,
-    });
+    throw new CoveyError(
+      'invalid',
+      `Cannot use ${name} as the ${nodeRoleText(role)}: there is no such node.`,
+      {
+        hint: `Choose one of these nodes: ${names}.`,
+      },
+    );
   }
   if (member.state !== 'alive') {
-    const message = `Cannot use ${name} as the ${role}: Consul reports the node as "${member.state}".`;
+    const message = `Cannot use ${name} as the ${nodeRoleText(role)}: Consul reports the node as "${member.state}".`;
     const hint = 'Bring the node back, or choose a live one. Run `covey node list` to list the nodes.';
     throw new CoveyError('refused', message, { hint });
   }
@@ -55,7 +60,7 @@ export function resolvePlacement(
       hint: 'Choose the node that runs the app with `--master NODE`. Run `covey node list` to list the nodes.',
     });
   if (slave === master)
-    throw new CoveyError('invalid', `${master} cannot be both the master and the slave.`, {
+    throw new CoveyError('invalid', `${master} cannot be both the master and the replica.`, {
       hint: 'Specify two different nodes.',
     });
   return { master, slave };
@@ -128,7 +133,7 @@ export function assertReplicas(
   throw new CoveyError('refused', `${master} has no replica of ${formatVolumeList(missing)}.`, {
     hint:
       slave && slave !== master
-        ? `Fail over to the app's slave instead, with \`--master ${slave}\`.`
+        ? `Fail over to the app's replica instead, with \`--master ${slave}\`.`
         : `Bring ${existing.record.master} back: it has the only copy of the data.`,
   });
 }

@@ -112,6 +112,6 @@ export function conversionWarnings({ conversions, identity, record, live }: Depl
   });
   const { slave } = record;
   if (slave === null || live.includes(slave)) return warnings;
-  const message = `The slave ${slave} is down. Until it has the converted data, a failover returns to the current release and its data.`;
+  const message = `The replica ${slave} is down. Until it has the converted data, a failover returns to the current release and its data.`;
   return [...warnings, createWarning('replica-outdated', { node: slave, message })];
 }

@@ -63,7 +63,7 @@ function addFinalReplication(steps: PlanBuilder, { existing, survey, live }: Lif
     steps.add(master, `replicate the volumes to ${slave}`, { kind: 'send', volumes, to: slave, rounds: 1 });
     return [];
   }
-  const message = `The slave ${slave} is down. Until it returns, only ${master} has the data written since the last replication.`;
+  const message = `The replica ${slave} is down. Until it returns, only ${master} has the data written since the last replication.`;
   return [createWarning('replica-outdated', { node: slave, message })];
 }
 

@@ -205,7 +205,7 @@ export function outdatedReplicaWarnings(restored: Restored): Problem[] {
 export const outdatedReplicaWarning = (slave: string): Problem =>
   createWarning('replica-outdated', {
     node: slave,
-    message: `The slave ${slave} is down. Until it returns, its newest replicas contain the data that is being replaced.`,
+    message: `The replica ${slave} is down. Until it returns, it still has the data that is being replaced.`,
   });
 
 function replicatedVolumesOf({ record, choices }: Restored): string[] {

@@ -55,7 +55,7 @@ export const notCleanedWarning = (node: string, app: string): Problem =>
 const slaveDownWarning = (node: string): Problem =>
   createWarning('slave-down', {
     node,
-    message: `The slave ${node} is down, so it does not receive this release now.`,
+    message: `The replica ${node} is down, so it does not receive this release now.`,
   });
 
 /** The user may only have forgotten to name the slave. */
@@ -64,10 +64,10 @@ function slaveRemovedWarning(former: string, { master, volumes, protection_goal:
     volumes.length > 0 ? `there is no replica of ${formatVolumeList(volumes)}` : 'the app cannot fail over';
   return createWarning('slave-removed', {
     node: former,
-    message: `The app no longer has a slave (it was ${former}), so ${loss}.`,
+    message: `The app no longer has a replica (it was ${former}), so ${loss}.`,
     fix: goal?.replica
       ? 'covey creates a new replica as soon as another node can store it.'
-      : `To keep a slave, deploy with \`--replica ${former === master ? 'NODE' : former}\`.`,
+      : `To keep a replica, deploy with \`--replica ${former === master ? 'NODE' : former}\`.`,
   });
 }
 
@@ -147,7 +147,7 @@ function takeoverWarnings(input: DeployInput, old: AppRecord): Problem[] {
     });
   });
   if (old.slave && old.slave !== master) {
-    const newer = `The app's slave is ${old.slave}, which may have newer replicas than ${master}.`;
+    const newer = `The app's replica is ${old.slave}, which may have newer data than ${master}.`;
     const message = input.live.includes(old.slave)
       ? newer
       : `${newer} If ${old.master} can still reach ${old.slave}, the app is running there. Power off ${old.master} first.`;

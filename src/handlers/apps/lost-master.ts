@@ -86,7 +86,7 @@ async function withdrawConfirmation(
     // An older peer makes no promises. If the slave is down too, the plan has a warning.
     logger.info(
       { target: slave, reason: asCoveyError(thrown).message },
-      'The slave did not report its confirmations',
+      'The replica did not report its confirmations',
     );
     return 0;
   }

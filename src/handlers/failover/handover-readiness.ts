@@ -56,7 +56,7 @@ function spaceObstacleOf(memory: Memory, { record: { master, slave } }: NamedRec
   const load = currentReportOf(nodes, slave)?.load;
   const neededBytes = Math.max(MIN_FREE_DISK_BYTES, (Number(load?.storeBytes) * SLAVE_FREE_PERCENT) / 100);
   if (!load || hasLessFree(load, neededBytes))
-    return `the slave ${slave} has too little free space in its volume store`;
+    return `the replica ${slave} has too little free space in its volume store`;
   const isShort = (node: NodeStatus) =>
     node.name !== master && node.reachable && !node.witness && hasLessFree(node.load, MIN_FREE_DISK_BYTES);
   return nodes.some(isShort)

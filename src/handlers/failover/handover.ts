@@ -15,7 +15,7 @@ import { failoverSituationOf } from './readiness.ts';
 
 const CHECK_INTERVAL_MS = 500;
 
-/** After this time, the slave takes over from the previous replica. */
+/** After this time, the slave takes over with the data of the last replication. */
 const LAST_STATE_TIMEOUT_MS = 20_000;
 
 /** A hanging store is detected late, and its files are often unreadable too. */
@@ -59,7 +59,7 @@ export async function trySendLastState(
   } catch (thrown) {
     logger.error(
       { app: app.name },
-      `Cannot send the app's last state, so its slave takes over from the previous replica: ${asCoveyError(thrown).message}`,
+      `Cannot send the app's last state, so its replica takes over with the data of the last replication: ${asCoveyError(thrown).message}`,
     );
     return false;
   }
@@ -129,7 +129,7 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
     const cause = pendingApp() && deps.fault()?.cause;
     if (cause === undefined) return;
     if (!isSent) deps.onUnsentState(name);
-    logger.warn({ app: name }, `Handing the app over to its slave because ${cause}`);
+    logger.warn({ app: name }, `Handing the app over to its replica because ${cause}`);
     handovers.release(name, cause);
     while (pendingApp()) await pause();
   }

@@ -91,7 +91,7 @@ export const pausedAppProblems: ProblemSource = ({ memory, apps, nodes }) =>
         app,
         node,
         message: `${app} is ${isKilled ? 'stopped' : 'paused'} on ${node}, because that node could not renew its lease in time.`,
-        fix: `The app continues automatically once Consul or its slave shows that it has not failed over. If that takes long, check the load and the network of ${node}.`,
+        fix: `The app continues automatically once Consul or its replica shows that it has not failed over. If that takes long, check the load and the network of ${node}.`,
       });
       return [[problem]];
     }),

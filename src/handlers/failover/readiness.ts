@@ -90,8 +90,8 @@ export function failoverSituationOf(
 /** Returns why an app with automatic failover would not fail over now, if there is a reason. */
 export function failoverObstacleOf(memory: Memory, app: NamedRecord): string | undefined {
   const { slave } = app.record;
-  if (slave === null) return 'the app has no slave';
-  if (!currentReportOf(memory.nodes(), slave)) return `the slave ${slave} is unreachable`;
+  if (slave === null) return 'the app has no replica';
+  if (!currentReportOf(memory.nodes(), slave)) return `the replica ${slave} is unreachable`;
   const refusal = standbyObstacleOf(memory.nodes(), app);
   if (refusal) return joinSentences([refusal.cause, refusal.fix]).replace(/\.$/, '');
   const situation = failoverSituationOf(memory, app, Date.now());
@@ -174,7 +174,7 @@ function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Pr
     .map(({ name: app }) =>
       statusProblem('failover-no-slave', {
         app,
-        message: `${app} has automatic failover enabled, but no slave.`,
+        message: `${app} has automatic failover enabled, but no replica.`,
         fix: 'Deploy the app with `--replica NODE`.',
       }),
     );
@@ -194,7 +194,7 @@ function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
       statusProblem('release-missing', {
         app,
         node,
-        message: `The slave ${node} does not have the release of ${app}, so a failover would need git or a registry: ${error}`,
+        message: `The replica ${node} does not have the release of ${app}, so a failover would need git or a registry: ${error}`,
       }),
     ),
   );

@@ -61,14 +61,17 @@ async function findTestingNode(deps: TestFailoverDeps, { name, record }: NamedRe
   const refusal = (reason: string, hint: string) =>
     new CoveyError('refused', `Cannot test the failover of ${name}: ${reason}.`, { hint });
   if (slave === null)
-    throw refusal('it has no slave', `Add one with \`covey move ${name} --to ${master} --replica NODE\`.`);
+    throw refusal('it has no replica', `Add one with \`covey move ${name} --to ${master} --replica NODE\`.`);
   if (record.importing) throw refusal('its import has not finished', 'Try again after the import.');
   const members = await deps.members();
   if (!liveMemberNames(members).includes(slave))
-    throw refusal(`its slave ${slave} is not alive`, `Start ${slave}, or check its network connection.`);
+    throw refusal(`its replica ${slave} is not alive`, `Start ${slave}, or check its network connection.`);
   // Failover tests came in the same version as data files.
   if (nodesWithout(DATA_FILES_CAPABILITY, reportedPeers(deps.gossip, members)).includes(slave))
-    throw refusal(`its slave ${slave} runs an older version of covey`, 'Finish the upgrade of the cluster.');
+    throw refusal(
+      `its replica ${slave} runs an older version of covey`,
+      'Finish the upgrade of the cluster.',
+    );
   return slave;
 }
 

@@ -87,7 +87,7 @@ export function testReplicaHandler(deps: TestReplicaDeps): RpcHandlers['Peer']['
   async function loadReplicatedApp(app: string, signal: AbortSignal): Promise<ExistingRecord> {
     const existing = findApp(await loadRecords(kv, signal), app);
     if (existing.record.slave === node) return existing;
-    throw new CoveyError('refused', `${node} is no longer the slave of ${existing.name}.`, {
+    throw new CoveyError('refused', `${node} is no longer the replica of ${existing.name}.`, {
       hint: `Run \`covey failover test ${existing.name}\` again.`,
     });
   }

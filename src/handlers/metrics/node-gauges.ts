@@ -176,7 +176,7 @@ const definitions: readonly GaugeDefinition[] = [
   },
   {
     name: 'covey_replication_lag_seconds',
-    help: "Age of a volume's replica on the slave. Reported by the app's master, and absent before the first replication.",
+    help: "Age of a volume's data on the replica. Reported by the app's master, and absent before the first replication.",
     labels: ['app', 'volume'],
     samples: (state) =>
       replicatedVolumes(state)
@@ -201,7 +201,7 @@ const definitions: readonly GaugeDefinition[] = [
   },
   {
     name: 'covey_slave_lost',
-    help: "1 for each app that has had no slave since a failover. Reported by the app's master.",
+    help: "1 for each app that has had no replica since a failover. Reported by the app's master.",
     labels: ['app'],
     samples: ({ appsWithLostSlave }) => appsWithLostSlave.map((app): Sample => [1, { app }]),
   },

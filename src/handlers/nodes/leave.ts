@@ -92,7 +92,7 @@ async function waitUntilLeft(
 
 const FAILOVER_HINT =
   'If the node is the master of an app, fail over with `covey failover now APP`, or remove the app with `covey app destroy APP --lost`. ' +
-  'If it is the slave of an app, run `covey move APP --to MASTER --replica NODE`, or pass `--no-replica` instead of `--replica`.';
+  'If it is the replica of an app, run `covey move APP --to MASTER --replica NODE`, or pass `--no-replica` instead of `--replica`.';
 
 /**
  * Removes a permanently lost node from the cluster. A node that has already left is removed from

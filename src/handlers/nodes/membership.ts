@@ -7,6 +7,7 @@ import type { ConsulMembers, Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { readJournal, unfinishedSteps } from '../../engine/journal.ts';
 import { CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
+import { nodeRoleText } from '../../lib/failover-texts.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 /** Permanent changes to the cluster's membership. */
@@ -79,7 +80,7 @@ export async function assertNodeHasNoApps(
   const { readable, unreadable } = await loadRecords(kv, signal);
   const inRole = (role: 'master' | 'slave') => {
     const apps = readable.filter(({ record }) => record[role] === node).map(({ name }) => name);
-    return apps.length === 0 ? [] : [`the ${role} of ${apps.join(', ')}`];
+    return apps.length === 0 ? [] : [`the ${nodeRoleText(role)} of ${apps.join(', ')}`];
   };
   const parts = [...inRole('master'), ...inRole('slave')];
   if (parts.length > 0)

@@ -87,7 +87,10 @@ function outcomeOf(app: AssessedApp, loss: Loss): { effect: string; reason?: str
     return runsWithoutMaster(app, loss) ? { effect: 'fewer-nodes' } : { effect: 'down', reason: risk.reason };
   const keepsSlave = record.slave !== node && currentReportOf(loss.health.nodes, record.slave) !== undefined;
   if (hasLease && !keepsMajority && !keepsSlave)
-    return { effect: 'stops', reason: 'an app with automatic failover needs its slave or a Consul majority' };
+    return {
+      effect: 'stops',
+      reason: 'an app with automatic failover needs its replica or a Consul majority',
+    };
   if (record.slave === node) return { effect: 'loses-replica' };
   return additionalNodes(record).includes(node) ? { effect: 'fewer-nodes' } : undefined;
 }

@@ -143,9 +143,9 @@ export function deadMasterProblems(apps: readonly ExistingRecord[], health: Clus
 
 function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   const { master, slave } = app.record;
-  if (slave === null) return `Start ${master}. A failover is not possible without a slave.`;
+  if (slave === null) return `Start ${master}. A failover is not possible without a replica.`;
   if (!isAlive(health, slave))
-    return `Start ${master}. A failover is not possible, because the slave ${slave} is not alive either.`;
+    return `Start ${master}. A failover is not possible, because the replica ${slave} is not alive either.`;
   if (health.hasLeader === false)
     return `Start ${master}. If Consul has lost its majority for good, \`covey cluster recover\` starts the app on ${slave}.`;
   return `Start ${master}, or make sure that it is off and fail over with \`covey failover now ${app.name}\`.`;
@@ -156,12 +156,12 @@ export function lostSlaveFix(app: ExistingRecord): string {
   const { master, settings } = app.record;
   if (settings?.source)
     return (
-      `The next \`covey up\` chooses a slave. To add one now, run \`${moveCommand(app, master)} --replica NODE\`. ` +
+      `The next \`covey up\` chooses a replica. To add one now, run \`${moveCommand(app, master)} --replica NODE\`. ` +
       `To continue without one, run \`${moveCommand(app, master)} --no-replica\`.`
     );
   const deploy = `${deployCommandOf(app.record)} --same-commit`;
   return (
-    `Add a slave with \`${deploy} --replica NODE\`. ` +
+    `Add a replica with \`${deploy} --replica NODE\`. ` +
     `To continue without one, run \`${deploy} --master ${master}\`.`
   );
 }
@@ -203,7 +203,7 @@ export function unreachableNodeProblem(
   if (node === record.slave)
     return statusProblem('slave-unreachable', {
       ...fields,
-      message: `No failover is possible for ${app}: the slave ${node} is unreachable.`,
+      message: `No failover is possible for ${app}: the replica ${node} is unreachable.`,
     });
   return statusProblem('app-node-unreachable', {
     ...fields,

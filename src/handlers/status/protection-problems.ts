@@ -108,7 +108,7 @@ function vanishedReplicaProblems({ record, risk }: AssessedApp, { nodes }: Clust
       app,
       node: slave,
       volume,
-      message: `The slave ${slave} has lost its replica of volume ${volume} of ${app}.`,
+      message: `The replica ${slave} has lost its copy of volume ${volume} of ${app}.`,
       fix: `The next replication sends a new one. Run \`covey node doctor ${slave}\` to check its volume store.`,
     });
   });
@@ -124,7 +124,7 @@ function capacityProblems({ risk: { app, master, slave, capacity } }: AssessedAp
       app,
       node: slave,
       message: `${app} may not run after a failover: ${slave} has too little free ${shortage}.`,
-      fix: `Run \`covey status --if-lost ${master}\`. Then free resources on ${slave}, or choose another slave.`,
+      fix: `Run \`covey status --if-lost ${master}\`. Then free resources on ${slave}, or choose another replica.`,
     }),
   ];
 }
@@ -144,7 +144,7 @@ function sameZoneNotices(
     statusProblem('replica-same-zone', {
       app: app.name,
       node: slave,
-      message: `The master ${master} and the slave ${slave} of ${app.name} are in the same zone.`,
+      message: `The master ${master} and the replica ${slave} of ${app.name} are in the same zone.`,
       fix: `Run \`${moveCommand(app, master)} --replica ${better} --same-commit\`.`,
     }),
   ];

@@ -32,7 +32,7 @@ export interface RiskDeps {
 
 const SUSPENSION_REASONS: Record<FailoverSuspension, string> = {
   'small-cluster': 'automatic failover needs three nodes',
-  'slave-declined': 'the app has no slave',
+  'slave-declined': 'the app has no replica',
   'replication-off': 'replication is off for a volume',
   importing: 'the import has not finished',
 };
@@ -132,8 +132,8 @@ function failoverOf(
 ): Pick<AppRisk, 'failover' | 'reason'> {
   const { record } = app;
   const impossible = (reason: string) => ({ failover: 'none', reason });
-  if (record.slave === null) return impossible('the app has no slave');
-  if (!slave) return impossible(`the slave ${record.slave} is unreachable`);
+  if (record.slave === null) return impossible('the app has no replica');
+  if (!slave) return impossible(`the replica ${record.slave} is unreachable`);
   if (record.importing) return impossible(SUSPENSION_REASONS.importing);
   const obstacle = standbyObstacleOf(memory.nodes(), app);
   if (obstacle) return impossible(obstacle.cause);

@@ -127,7 +127,7 @@ function membershipProblems(
     const { master, slave } = record;
     const roles = [
       { reason: 'master-not-member', nodes: [master], effect: 'is not running: its master' },
-      { reason: 'slave-not-member', nodes: slave ? [slave] : [], effect: 'has no replica: its slave' },
+      { reason: 'slave-not-member', nodes: slave ? [slave] : [], effect: 'is not replicated: its replica' },
       {
         reason: 'node-not-member',
         nodes: additionalNodes(record).filter(isForgotten),

@@ -9,11 +9,11 @@ marked with an asterisk also with \`covey app deploy\`.
 
 After each cell, the test checks the following on all three nodes:
 
-- **Schedules.** \`covey volume list --retention\` lists the master and the slave and no other node, and both have stored the
-  time of the next purge on disk. Replication is scheduled from the master to the slave, or not at all without a slave.
+- **Schedules.** \`covey volume list --retention\` lists the master and the replica and no other node, and both have stored the
+  time of the next purge on disk. Replication is scheduled from the master to the replica, or not at all without a replica.
 - **Consul service.** Only the master registers the service and its checks.
 - **Record.** The record in Consul is correct, and no operation has steps left to undo or finish.
-- **Release directory.** Only the master and the slave have it, and it contains the record's commit.
+- **Release directory.** Only the master and the replica have it, and it contains the record's commit.
 - **Containers and data.** Only the master has containers and live volumes, and the data is identical byte for byte. A
   former master retains a snapshot.
 - **Routing.** A client that connects through the node gets the expected release and data.

@@ -11,12 +11,12 @@ export type Project = keyof typeof PROJECTS;
 
 /** The requested changes, with the role of each of the three nodes before and after. */
 export const TRANSITIONS = {
-  new: { title: 'new app with a slave', roles: ['nothing → master', 'nothing → slave', 'nothing'] },
-  swap: { title: 'swap master and slave', roles: ['master → slave', 'slave → master', 'nothing'] },
-  again: { title: 'repeat the same deploy', roles: ['master', 'slave', 'nothing'] },
+  new: { title: 'new app with a replica', roles: ['nothing → master', 'nothing → replica', 'nothing'] },
+  swap: { title: 'swap master and replica', roles: ['master → replica', 'replica → master', 'nothing'] },
+  again: { title: 'repeat the same deploy', roles: ['master', 'replica', 'nothing'] },
   third: {
-    title: 'move to the third node without a slave',
-    roles: ['master → nothing', 'slave → nothing', 'nothing → master'],
+    title: 'move to the third node without a replica',
+    roles: ['master → nothing', 'replica → nothing', 'nothing → master'],
   },
 } as const;
 export type Transition = keyof typeof TRANSITIONS;

@@ -95,7 +95,7 @@ it.each([
       .replace(/^volumes:\n/m, ''),
     [],
   ],
-  ['the slave', notesCompose(), ['--no-replica']],
+  ['the replica', notesCompose(), ['--no-replica']],
 ])('asks before a redeploy removes %s, and records no failure', async (_, compose, flags) => {
   const state = async () => [await record(APP), await laptop.covey(APP, 'app', 'history', APP, '--json')];
   const before = await state();

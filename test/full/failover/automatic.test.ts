@@ -31,7 +31,7 @@ const shell = (node: NodeName, script: string) => must(node, 'sh', '-c', script)
 const nodeList = () => must('node3', 'covey', 'node', 'list');
 const readLease = () => must('node2', 'consul', 'kv', 'get', 'covey/lease/node1');
 const obstacleOn = (node: NodeName) =>
-  `the slave ${node} cannot start the app: host path ${HOST_PATH} does not exist`;
+  `the replica ${node} cannot start the app: host path ${HOST_PATH} does not exist`;
 
 /** Returns the ID and the start time of the container of `picky`. */
 const pickyStart = (node: NodeName) =>
@@ -185,8 +185,8 @@ describe('an app that needs a host path', () => {
     const move = ['move', PICKY, '--to', 'node1', '--replica', 'node2', '--wait'];
     expect
       .soft(await laptop.covey(PICKY, ...move, '--plan'))
-      .toContain('the slave node2 cannot start the app');
-    expect(await laptop.covey(PICKY, ...move)).toContain('the slave node2 cannot start the app');
+      .toContain('the replica node2 cannot start the app');
+    expect(await laptop.covey(PICKY, ...move)).toContain('the replica node2 cannot start the app');
     expect(await recordOf(PICKY)).toMatchObject({ slave: 'node2', deploy_id: deployId, settings });
     await expect.poll(() => must('node3', 'ls', '/deploy'), POLL).not.toContain(deployId);
     expect(await pickyStart('node1')).toBe(started);

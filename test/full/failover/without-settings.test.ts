@@ -126,7 +126,7 @@ describe('an automatic failover', () => {
       ({ stdout }) => stdout.includes('"takeover":true') && stdout.includes('covey: automatic takeover'),
     );
     const status = await statusText();
-    expect(status).toContain(`${shortName(automatic)} has automatic failover enabled, but no slave`);
+    expect(status).toContain(`${shortName(automatic)} has automatic failover enabled, but no replica`);
     expect(status).toContain(`${shortName(automatic)} has had no replica since its failover`);
   });
 });
@@ -142,7 +142,7 @@ describe('a manual failover', () => {
     const plan = await must('node3', 'covey', 'failover', 'now', manual.name, '--plan');
     expect(plan).toMatch(/The newest replica of volume \S+ on node1 is .* old \(.*_data@/);
     const elsewhere = await deployManualTo('node3', '--from-replica', '--yes');
-    expect(elsewhere.stderr).toMatch(/node3 has no replica[\s\S]*slave instead, with `--master node1`/);
+    expect(elsewhere.stderr).toMatch(/node3 has no replica[\s\S]*replica instead, with `--master node1`/);
     expect(await record(manual.name)).toEqual(before);
   });
 

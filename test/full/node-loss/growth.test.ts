@@ -211,7 +211,7 @@ it('one command recovers the cluster, continues past a failed app, and starts no
   const output = await recoverOnTerminal(nextCommand('cluster recover'), 'node1', 1);
   const [plan, result] = output.split('type the names');
   expect(plan).toMatch(/shop: Starts on node2\. Its replica was current \d+ (s|min)/);
-  expect(plan).toContain('cache: Stays down. It has no surviving slave.');
+  expect(plan).toContain('cache: Stays down. It has no surviving replica.');
   expect(result).toMatch(/Failed over 1 of 3 apps\.\s+blog: Stays down\..*backend/);
   expect(await notesOf('shop')).toEqual(['seeded', 'first', 'second']);
   expect(await notesOf('wiki')).toEqual(['seeded']);

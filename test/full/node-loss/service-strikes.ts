@@ -200,7 +200,7 @@ export const SERVICE_STRIKES: Record<string, NodeStrike> = {
     await expectEveryRow(cluster, [app]);
   },
 
-  'a slave lacks a host path': async (cluster) => {
+  'a replica lacks a host path': async (cluster) => {
     const slave = (await riskOf(cluster, APP.built))?.slave as string;
     await must(slave, 'rmdir', HOST_PATH);
     await eventually(

@@ -73,7 +73,7 @@ describe('covey app', () => {
       '  repository  https://git.example.com/shop',
       '  branch      master',
       '  master      node1',
-      '  slave       node2',
+      '  replica     node2',
       '  state       live',
       '  deployed    2026-03-01T09:00:00Z',
       '  deploy id   id-1',
@@ -154,7 +154,7 @@ describe('covey app', () => {
     });
     const { stdout, exitCode } = await covey(['app', name, ...peerArgs(served)]);
     expect(exitCode).toBe(1);
-    expect(stdout).toContain('  slave       node2 (unreachable)');
+    expect(stdout).toContain('  replica     node2 (unreachable)');
     expect(stdout).toMatch(/\nid-1 .* runs {3}\? {7}\?\n/);
     expect(stdout).toContain('\nNODE   REFUSED  ERROR\nnode1  caddy    no such directive\n');
     expect(stdout.split('\n\n').at(-1)?.split('\n')).toEqual([
@@ -255,10 +255,10 @@ describe('covey move', () => {
   });
 
   test.each([
-    ['keeps its slave by default', [], 'node3', 'node2'],
-    ['swaps master and slave if it moves to its slave', [], 'node2', 'node1'],
-    ['gets the slave from --replica', ['--slave', 'node1'], 'node3', 'node1'],
-    ['has no slave with --no-replica', ['--no-slave'], 'node2', ''],
+    ['keeps its replica by default', [], 'node3', 'node2'],
+    ['swaps master and replica if it moves to its replica', [], 'node2', 'node1'],
+    ['gets the replica from --replica', ['--slave', 'node1'], 'node3', 'node1'],
+    ['has no replica with --no-replica', ['--no-slave'], 'node2', ''],
   ])('the app %s', async (_, options, to, slave) => {
     const { requests, move } = await startMovePeer();
     const { stdout } = await move('--to', to, '--plan', ...options);
@@ -268,7 +268,7 @@ describe('covey move', () => {
 
   test.each([
     ['fails over by name', ['--to', 'node2', '--from-replica', '--yes'], { fromReplica: true, slave: '' }],
-    ['changes only the slave', ['--to', 'node1', '--slave', 'node3'], { master: 'node1', slave: 'node3' }],
+    ['changes only the replica', ['--to', 'node1', '--slave', 'node3'], { master: 'node1', slave: 'node3' }],
   ])('%s, with the running commit', async (_, options, expected) => {
     const { requests, move } = await startMovePeer();
     await move(...options);

@@ -70,7 +70,7 @@ describe('covey drain', () => {
         'blog  node1 -> node2  -',
         'shop  node1 -> node3  node3 -> node1',
         'wiki  node1 -> node2  -',
-        'node1 remains the slave of: other',
+        'node1 remains the replica of: other',
       ].join('\n'),
     });
     expect(requests).toEqual([]);
@@ -100,7 +100,7 @@ describe('covey drain', () => {
     const again = await drain('--yes');
     expect(again.stdout.split('\n')).toEqual([
       'No apps to move off node1.',
-      'node1 remains the slave of: other, shop',
+      'node1 remains the replica of: other, shop',
       'node1 is cordoned until you run `covey node uncordon node1`.',
     ]);
   });
@@ -190,7 +190,7 @@ describe('covey drain', () => {
         env: { COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'dumb' },
       });
     const { stdout } = await onTerminal('n\n');
-    expect(stdout).toMatch(/node1 remains the slave of: other\s+Move these apps\? \[y\/N\]/);
+    expect(stdout).toMatch(/node1 remains the replica of: other\s+Move these apps\? \[y\/N\]/);
     expect(requests).toEqual([]);
     await onTerminal('y\n');
     expect(requests).toHaveLength(2);

@@ -73,7 +73,7 @@ test.each([
   ['test shop --plan', ['shop'], "unknown option '--plan'"],
   ['test --every 7d', ['test'], "missing required argument 'app'"],
   ['now shop', ['shop'], 'Cannot ask for confirmation'],
-  ['now shop --yes', ['shop'], 'it has no slave'],
+  ['now shop --yes', ['shop'], 'it has no replica'],
 ])('covey failover %s is rejected with the apps %j', async (line, apps, message) => {
   const { exitCode, stderr, calls } = await run(line, apps, '');
   expect([exitCode === 0, stderr, calls]).toEqual([false, expect.stringContaining(message), []]);

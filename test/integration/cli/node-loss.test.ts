@@ -8,7 +8,7 @@ useCertificates();
 const status = async (reply: StatusReply, ...args: string[]) =>
   covey(['status', ...args, ...peerArgs(await startFakePeer({ Status: async () => reply }))]);
 const risk = { master: 'n1', failover: 'automatic', restartOn: 'n2', atRiskSeconds: 7, capacity: 'ok' };
-const exposed = { master: 'n1', failover: 'none', reason: 'the app has no slave', atRiskSeconds: -1 };
+const exposed = { master: 'n1', failover: 'none', reason: 'the app has no replica', atRiskSeconds: -1 };
 
 test('covey status lists the 20 least protected of 2,000 apps, and all with --all', async () => {
   const risks = Array.from({ length: 2_000 }, (_, at) => ({
@@ -48,7 +48,7 @@ shop  n2           7 s           ok        n3
 
 Apps that stay down (1):
 APP   MANUAL FAILOVER TO  DATA AT RISK  CAPACITY  REASON
-blog  -                   all           -         the app has no slave
+blog  -                   all           -         the app has no replica
 
 NODE  MEMORY NEEDED  MEMORY FREE  DISK NEEDED  DISK FREE
 n2    1 GiB          4 GiB        0 B          9 GiB`,

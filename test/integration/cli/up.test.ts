@@ -96,7 +96,7 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
   const { stdout, stderr, requests } = await run(['up', dir, '--domain', 'shop.example.com', '--yes']);
   expect(stderr).toBe('');
   expect(stdout).toMatch(/\(2 files, \d+ B\)/);
-  expect(stdout).toContain('nodes: node2 (master), node3 (slave)\n');
+  expect(stdout).toContain('nodes: node2 (master), node3 (replica)\n');
   expect(stdout).toMatch(/\nhttps:\/\/shop\.example\.com$/);
   expect(stdout).not.toContain('made-up-value');
   expect(stdout).not.toContain('node2  build');
@@ -403,7 +403,7 @@ data:
 differences from docker compose:
   About shared-network. Fix it.
   As in most apps: proxied requests, rotated logs. \`--plan\` has the details.
-nodes: node2 (master), node3 (slave)
+nodes: node2 (master), node3 (replica)
 failover: automatic, loses the writes since the last replication (every 30 s)
   After a failover, the app runs WITHOUT the data in /srv/a.
   The app pauses while its master is cut off. To opt out, run \`covey failover off shop\`.`);
@@ -411,7 +411,7 @@ failover: automatic, loses the writes since the last replication (every 30 s)
 
 test.each(['--plan', '--verbose'])('the summary is complete with %s', async (flag) => {
   const { stdout } = await run(['up', await createProject(FILES), '--yes', flag], { plan: TYPICAL_PLAN });
-  expect(stdout).toMatch(/the site replaces it.*About log-rotation.*The slave starts the app/s);
+  expect(stdout).toMatch(/the site replaces it.*About log-rotation.*The replica starts the app/s);
 });
 
 test('on a terminal, the summary breaks its lines between words', async () => {

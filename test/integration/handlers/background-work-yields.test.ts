@@ -75,10 +75,10 @@ async function fakeNode(endless: ActionKind) {
 }
 
 it.each([
-  ['prepares the release as the slave', 'n2', syncSlaveRelease, 'build', ['fetch', 'build']],
+  ['prepares the release as the replica', 'n2', syncSlaveRelease, 'build', ['fetch', 'build']],
   ['builds a release for its balanced services', 'n3', catchUpServices, 'build', ['fetch', 'build']],
   [
-    'builds a release for its balanced services and is also the slave',
+    'builds a release for its balanced services and is also the replica',
     'n2',
     catchUpServices,
     'build',

@@ -206,6 +206,6 @@ it('--same-commit is rejected if the running commit is unknown or the app does n
 it('a move is rejected if the new master has another CPU architecture than its slave', async () => {
   await expect(cluster({ architectureOfN2: 'arm64' }).move(true)).rejects.toMatchObject({
     code: 'refused',
-    message: 'The slave n1 (amd64) cannot run the images of the master n2 (arm64).',
+    message: 'The replica n1 (amd64) cannot run the images of the master n2 (arm64).',
   });
 });

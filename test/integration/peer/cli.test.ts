@@ -144,7 +144,7 @@ describe('deploy', () => {
       },
     });
     const { stdout } = await covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...peerArgs(peer)]);
-    expect(stdout).toMatch(/warning: node2 is no longer the slave\. The app has no slave/);
+    expect(stdout).toMatch(/warning: node2 is no longer the replica\. The app has no replica/);
   });
 
   test('requests only the plan with --plan', async () => {

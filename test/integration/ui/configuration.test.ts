@@ -232,7 +232,7 @@ test('a viewer gets only actions that change nothing, and requests no secrets', 
   for (const [tab, text] of Object.entries({
     variables: 'LOG_LEVEL',
     domains: 'Example CA',
-    settings: 'The slave starts',
+    settings: 'The replica starts',
   })) {
     await navigate(`#/app/${app}/${tab}`);
     await shows(text);

@@ -74,7 +74,7 @@ describe('the round of an idle volume', () => {
 
   it.each<[string, (world: Awaited<ReturnType<typeof setUpIdle>>) => unknown]>([
     ['a write is in the page cache', overwriteInCache],
-    ['the slave has lost the replica', ({ slave }) => Object.assign(slave, { newest: '' })],
+    ['the replica has lost its copy', ({ slave }) => Object.assign(slave, { newest: '' })],
     ['the record has changed', ({ round }) => round.index++],
     [
       'the last round failed',

@@ -54,7 +54,7 @@ function addNodeResponses({ responses, apps }: FakeCluster): void {
         effect: slave ? 'restarts' : 'down',
         risk: status.risks.find(({ app }) => app === name),
         newSlave: slave && 'node3',
-        reason: slave ? '' : 'it has no slave',
+        reason: slave ? '' : 'it has no replica',
       }));
     const demands = [
       { node: 'node1', memoryBytes: GIB, freeMemoryBytes: 12 * GIB, diskBytes: 0, freeDiskBytes: 450 * GIB },

@@ -34,8 +34,14 @@ it('a pushed branch survives formatting and parsing, and an invalid value names 
 
 it.each([
   ['n1', 'keeps its copy as the master', { master: 'n1', slave: 'n2' }, 0, undefined],
-  ['n2', 'fetches a copy as the slave', { master: 'n1', slave: 'n2' }, 0, { what: 'take', due: 1_000 }],
-  ['n3', 'keeps a spare copy until the slave has one', { master: 'n1', slave: 'n2' }, 2 * DAY_MS, undefined],
+  ['n2', 'fetches a copy as the replica', { master: 'n1', slave: 'n2' }, 0, { what: 'take', due: 1_000 }],
+  [
+    'n3',
+    'keeps a spare copy until the replica has one',
+    { master: 'n1', slave: 'n2' },
+    2 * DAY_MS,
+    undefined,
+  ],
   [
     'n3',
     'deletes a spare copy after a day',
@@ -44,7 +50,7 @@ it.each([
     { what: 'drop', due: 1_000 + DAY_MS },
   ],
   ['n1', 'keeps its copy until the new master has one', { master: 'n4', slave: null }, 2 * DAY_MS, undefined],
-  ['n2', 'fetches a copy as the intended slave', undefined, 0, { what: 'take', due: 1_000 }],
+  ['n2', 'fetches a copy as the intended replica', undefined, 0, { what: 'take', due: 1_000 }],
   [
     'n1',
     'schedules the deletion of a branch that is not deployed yet',

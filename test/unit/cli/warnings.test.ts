@@ -75,9 +75,9 @@ it('prints a second failure of the same step if it has another cause', async () 
 });
 
 it('does not repeat the removal of the slave with the outcome', async () => {
-  const removed = createWarning('slave-removed', { app, message: 'No slave.' });
+  const removed = createWarning('slave-removed', { app, message: 'No replica.' });
   const outcome = { app, deployId: '', silentNodes: [], snapshots: [], formerSlave: 'n2' };
-  expect(await printed([[plan(removed), { outcome }]])).toEqual(['warning: No slave.', 'shop: done']);
+  expect(await printed([[plan(removed), { outcome }]])).toEqual(['warning: No replica.', 'shop: done']);
 });
 
 it('prints each text of an older peer once', async () => {

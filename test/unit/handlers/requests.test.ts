@@ -51,9 +51,9 @@ describe('a deploy request', () => {
   it.each<[string, Partial<DeployRequest__Output>, object]>([
     ['has no master', { master: '' }, { code: 'invalid', message: 'No master was specified.' }],
     [
-      'has the same node as master and slave',
+      'has the same node as master and replica',
       { master: 'node1', slave: 'node1' },
-      { code: 'invalid', message: 'node1 cannot be both the master and the slave.' },
+      { code: 'invalid', message: 'node1 cannot be both the master and the replica.' },
     ],
     [
       'has an unknown master',
@@ -65,9 +65,9 @@ describe('a deploy request', () => {
       },
     ],
     [
-      'has an unknown slave',
+      'has an unknown replica',
       { master: 'node1', slave: 'node7' },
-      { code: 'invalid', message: 'Cannot use node7 as the slave: there is no such node.' },
+      { code: 'invalid', message: 'Cannot use node7 as the replica: there is no such node.' },
     ],
     [
       'has a master that has failed',
@@ -114,9 +114,9 @@ describe('the placement of a redeploy', () => {
   });
   it.each<[string, [string, string], string | null, [string, string]]>([
     ['is unchanged if no node is specified', ['', ''], 'node2', ['node1', 'node2']],
-    ['still has no slave if the app had none and no node is specified', ['', ''], null, ['node1', '']],
-    ['changes only the slave if only a slave is specified', ['', 'node3'], 'node2', ['node1', 'node3']],
-    ['has no slave if only the master is specified', ['node1', ''], 'node2', ['node1', '']],
+    ['still has no replica if the app had none and no node is specified', ['', ''], null, ['node1', '']],
+    ['changes only the replica if only a replica is specified', ['', 'node3'], 'node2', ['node1', 'node3']],
+    ['has no replica if only the master is specified', ['node1', ''], 'node2', ['node1', '']],
   ])('%s', (_, [master, slave], before, [to, replica]) => {
     const requested = { master, slave, fromReplica: false };
     expect(resolvePlacement(requested, existing(before))).toEqual({ master: to, slave: replica });
@@ -127,7 +127,7 @@ describe('the placement of a redeploy', () => {
     expect(() => resolvePlacement(requested, existing('node2'))).toThrow('No master was specified.');
     const same = { master: '', slave: 'node1', fromReplica: false };
     expect(() => resolvePlacement(same, existing('node2'))).toThrow(
-      'node1 cannot be both the master and the slave.',
+      'node1 cannot be both the master and the replica.',
     );
   });
 });

@@ -386,7 +386,7 @@ describe('a peer that has not read the records', () => {
 
   it.each([
     ['Consul accepts its lease', false],
-    ['only the slave confirms its lease', true],
+    ['only the replica confirms its lease', true],
   ])('lets the containers of a running app restart if %s', async (_, isDown) => {
     await runFirstPeer();
     isPartitioned = isDown;
@@ -519,8 +519,8 @@ describe('a peer that shuts down', () => {
   });
 
   it.each<[string, Partial<LeaseKeeperDeps>]>([
-    ['without a slave', {}],
-    ['although its slave confirms the lease', { confirm: async () => 'epoch' }],
+    ['without a replica', {}],
+    ['although its replica confirms the lease', { confirm: async () => 'epoch' }],
   ])('freezes its apps if it has neither Consul nor a watchdog, %s', async (_, more) => {
     running.add('a');
     const keeper = startPeer(['a'], 'boot 1', more);

@@ -356,9 +356,9 @@ describe('an app on a slow master', () => {
   const isUntouched = { takenOverAt: undefined, stops: 0, running: ['node1'] };
 
   it.each<[string, SimulatedFault[]]>([
-    ['with Consul and its slave', []],
+    ['with Consul and its replica', []],
     ['without Consul', [faultAt('consul', 29_000)]],
-    ['without its slave', [faultAt('partition', 15_000, { node: 'node2' })]],
+    ['without its replica', [faultAt('partition', 15_000, { node: 'node2' })]],
   ])('continues within 2 s after a pause of up to 9 s, %s', async (_label, others) => {
     for (const seed of seeds(18)) {
       const pause = faultAt('pause', 20_000 + seed * 53, { for: seed * 500 });
@@ -386,7 +386,7 @@ describe('the master', () => {
   const outage = faultAt('island', 20_000, { for: 60_000 });
   it.each<[string, SimulatedFault[]]>([
     ['only it loses Consul', [faultAt('consul', 20_000, { for: 60_000 })]],
-    ['it and its slave lose Consul', [outage]],
+    ['it and its replica lose Consul', [outage]],
     ['its peer crashes during an outage of Consul', [outage, faultAt('peer', 40_000, { for: 8_000 })]],
     [
       'its peer is restarted twice during an outage of Consul',

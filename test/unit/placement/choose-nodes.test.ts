@@ -25,7 +25,7 @@ test.each<[string, Differences, Partial<typeof request>, string[]]>([
   ['a small difference changes nothing', { n3: { freeMemoryBytes: 7 * GIB } }, {}, ['n1', 'n2']],
   ['more memory wins the master', { n3: { freeMemoryBytes: 32 * GIB } }, {}, ['n3', 'n1']],
   [
-    'more disk wins the slave',
+    'more disk wins the replica',
     { n1: { freeMemoryBytes: 32 * GIB }, n3: { freeDiskBytes: 900 * GIB } },
     {},
     ['n1', 'n3'],
@@ -39,13 +39,13 @@ test.each<[string, Differences, Partial<typeof request>, string[]]>([
   ['a cordoned node is skipped', { n1: { cordon: 'drained' } }, {}, ['n2', 'n3']],
   ['a named node is used despite a cordon', { n1: { cordon: 'cordoned' } }, { master: 'n1' }, ['n1', 'n2']],
   [
-    'the slave is in another zone',
+    'the replica is in another zone',
     { n1: { zone: 'a' }, n2: { zone: 'a' }, n3: { zone: 'b', slaves: 9 } },
     {},
     ['n1', 'n3'],
   ],
   [
-    'a slave that has no memory left for this master comes last',
+    'a replica that has no memory left for this master comes last',
     { n2: { standbyMemoryBytes: new Map([['n1', 7 * GIB]]) } },
     {},
     ['n1', 'n3'],
@@ -58,11 +58,11 @@ test.each<[string, Differences, Partial<typeof request>, string[]]>([
     {},
     ['n2', 'n3'],
   ],
-  ['the slave has the architecture of the master', { n2: arm }, {}, ['n1', 'n3']],
-  ['a master with a possible slave wins', { n1: { ...arm, freeMemoryBytes: 64 * GIB } }, {}, ['n2', 'n3']],
+  ['the replica has the architecture of the master', { n2: arm }, {}, ['n1', 'n3']],
+  ['a master with a possible replica wins', { n1: { ...arm, freeMemoryBytes: 64 * GIB } }, {}, ['n2', 'n3']],
   ['a named master wins without space', { n3: { freeDiskBytes: 0 } }, { master: 'n3' }, ['n3', 'n1']],
-  ['the master fits a named slave', { n1: arm, n3: arm }, { slave: 'n1' }, ['n3', 'n1']],
-  ['the slave can be declined', {}, { noSlave: true }, ['n1', '']],
+  ['the master fits a named replica', { n1: arm, n3: arm }, { slave: 'n1' }, ['n3', 'n1']],
+  ['the replica can be declined', {}, { noSlave: true }, ['n1', '']],
 ])('for a new app, %s', (_, differences, named, [master, slave]) => {
   for (const nodes of [nodesWith(differences), nodesWith(differences).toReversed()])
     expect(chooseNodes({ ...request, ...named }, undefined, nodes)).toEqual({ master, slave, warnings: [] });
@@ -72,14 +72,14 @@ const placed = { master: 'n2', slave: 'n3' };
 
 test.each<[string, Parameters<typeof chooseNodes>[1], Differences, Partial<typeof request>, string[]]>([
   ['stays on full nodes', placed, { n2: { freeDiskBytes: 0 }, n3: { freeDiskBytes: 0 } }, {}, ['n2', 'n3']],
-  ['keeps its slave in a move', placed, {}, { master: 'n1' }, ['n1', 'n3']],
-  ['swaps its nodes in a move to its slave', placed, {}, { master: 'n3' }, ['n3', 'n2']],
-  ['gets another slave on another architecture', placed, { n3: arm }, { master: 'n1' }, ['n1', 'n2']],
-  ['gets a named slave', placed, {}, { slave: 'n1' }, ['n2', 'n1']],
-  ['can drop its slave', placed, {}, { noSlave: true }, ['n2', '']],
-  ['stays without a slave that it never had', { master: 'n2', slave: null }, {}, {}, ['n2', '']],
+  ['keeps its replica in a move', placed, {}, { master: 'n1' }, ['n1', 'n3']],
+  ['swaps its nodes in a move to its replica', placed, {}, { master: 'n3' }, ['n3', 'n2']],
+  ['gets another replica on another architecture', placed, { n3: arm }, { master: 'n1' }, ['n1', 'n2']],
+  ['gets a named replica', placed, {}, { slave: 'n1' }, ['n2', 'n1']],
+  ['can drop its replica', placed, {}, { noSlave: true }, ['n2', '']],
+  ['stays without a replica that it never had', { master: 'n2', slave: null }, {}, {}, ['n2', '']],
   [
-    'gets a slave after a failover',
+    'gets a replica after a failover',
     { master: 'n2', slave: null, slave_lost: true },
     { n1: { exclusion: 'is down' } },
     {},

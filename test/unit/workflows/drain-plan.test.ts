@@ -36,10 +36,10 @@ const placements = (...args: Parameters<typeof plan>) =>
 
 describe('the apps of a drained node', () => {
   it.each<[string, AnApp, string]>([
-    ['move to their slave, and the drained node becomes the slave', app('a', 'n1', 'n2'), 'a: n2/n1'],
-    ['move to the node with the fewest apps if they have no slave', app('a', 'n1'), 'a: n3/'],
+    ['move to their replica, and the drained node becomes the replica', app('a', 'n1', 'n2'), 'a: n2/n1'],
+    ['move to the node with the fewest apps if they have no replica', app('a', 'n1'), 'a: n3/'],
     [
-      'move to the node with the fewest apps if their slave is dead, and the drained node replaces that slave',
+      'move to the node with the fewest apps if their replica is dead, and the drained node replaces that replica',
       app('a', 'n1', 'n4'),
       'a: n3/n1',
     ],

@@ -144,9 +144,9 @@ test('a drain moves the apps through an older peer that has no cordons', async (
 });
 
 test.each([
-  ['avoids a slave that would refuse the failover', ['n3'], 'n4'],
+  ['avoids a replica that would refuse the failover', ['n3'], 'n4'],
   ['keeps the replica if every node would refuse the failover', ['n3', 'n4'], 'n3'],
-  ['is planned although a slave cannot be checked', undefined, 'n3'],
+  ['is planned although a replica cannot be checked', undefined, 'n3'],
 ])('a drain %s', async (_, blocked, slave) => {
   const base = { branch: 'main', error: '', balanced: [], quorum: [] };
   const apps = [{ ...base, name: 'mail', repo: 'https://h/mail', master: 'n2', slave: 'n1' }];

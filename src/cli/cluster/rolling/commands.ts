@@ -95,7 +95,7 @@ Example:
 
 export function handOverCommand(): Command {
   return new Command('hand-over')
-    .description("move a node's apps with automatic failover to their slaves")
+    .description("move a node's apps with automatic failover to their replicas")
     .argument('<node>', 'node that is about to shut down')
     .option(
       '--timeout <seconds>',

@@ -65,8 +65,8 @@ export async function checkArchitectures(
   const warn = (fields: Pick<Problem, 'node' | 'subject' | 'message' | 'fix'>) =>
     warnings.push(createWarning('architecture-differs', fields));
   if (slave && differs(slave)) {
-    const message = `The slave ${describeNode(slave)} cannot run the images of the master ${describeNode(master)}.`;
-    const hint = `Choose a slave with the architecture ${architectures.get(master)}.`;
+    const message = `The replica ${describeNode(slave)} cannot run the images of the master ${describeNode(master)}.`;
+    const hint = `Choose a replica with the architecture ${architectures.get(master)}.`;
     const isExistingPair = [master, slave].every((node) => node === old?.master || node === old?.slave);
     if (!isExistingPair) throw new CoveyError('refused', message, { hint });
     warn({

@@ -38,21 +38,21 @@ export function admitRehearsal(
   const node = record.slave ?? record.master;
   if (!live.includes(node))
     throw refusal(
-      `its slave ${node} is not alive`,
+      `its replica ${node} is not alive`,
       `Start ${node}, or check its network connection.`,
       'unavailable',
     );
   if (record.slave !== null && spec.slave !== record.slave)
     throw refusal(
-      'the request also changes its slave',
-      'Change the slave first, or rehearse on its current nodes.',
+      'the request also changes its replica',
+      'Change the replica first, or rehearse on its current nodes.',
     );
   const older = nodesWithout(REHEARSAL_CAPABILITY, reportedPeers(gossip, members)).find((each) =>
     [record.master, node].includes(each),
   );
   if (older) throw refusal(`${older} runs an older version of covey`, 'Finish the upgrade of the cluster.');
   if (node === record.master) {
-    const message = `${name} has no slave, so the copy runs on ${node} and may slow down the live app.`;
+    const message = `${name} has no replica, so the copy runs on ${node} and may slow down the live app.`;
     operation.emit(warningProgress(name, createWarning('rehearsal-on-master', { node, message })));
   }
   return node;

@@ -198,7 +198,7 @@ async function planChange(
   if (old.master !== master)
     throw new CoveyError(
       'conflict',
-      `The slave of ${app} was not changed, because the app has moved to ${old.master}.`,
+      `The replica of ${app} was not changed, because the app has moved to ${old.master}.`,
       {
         hint: `Check the app with \`covey app show ${app}\`, then run the command again.`,
       },
@@ -230,7 +230,7 @@ async function planChange(
   const images = releases.find((each) => each.record.deploy_id === old.deploy_id)?.images;
   const { deployRoot, insecure } = deps;
   const steps = createPlanBuilder(deps.node);
-  steps.seal(slave ? `record ${slave} as the slave` : 'record that the app has no slave');
+  steps.seal(slave ? `record ${slave} as the replica` : 'record that the app has no replica');
   // A rebuild releases the lock at once, because the lock of a lost master delays its failover.
   if (caller) steps.acknowledge();
   return {

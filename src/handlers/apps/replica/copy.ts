@@ -54,7 +54,7 @@ export async function copyReplica(
   if (hidden === undefined) return sentBytesOf({ steps }, results);
   throw new CoveyError(
     'refused',
-    `${to} cannot be the slave of ${name}: its newest snapshot of volume ${hidden} is ${replicas[hidden]?.snapshot ?? 'missing'}, but the master has just sent ${snapshots[hidden]}.`,
+    `${to} cannot be the replica of ${name}: its newest snapshot of volume ${hidden} is ${replicas[hidden]?.snapshot ?? 'missing'}, but the master has just sent ${snapshots[hidden]}.`,
     {
       hint: `Check the clocks of both nodes, and run \`covey snapshot list ${name}\`. Or choose another node.`,
     },

@@ -51,7 +51,7 @@ export function createStandbyMonitor(deps: MonitorDeps): StandbyMonitor {
     const causes = obstacles.map(({ what }) => what).join('; ');
     const cures = joinSentences([...new Set(obstacles.map(({ cure }) => cure))]);
     return {
-      cause: redact(singleLine(`the slave ${node} cannot start the app: ${causes}`)),
+      cause: redact(singleLine(`the replica ${node} cannot start the app: ${causes}`)),
       fix: redact(singleLine(`On ${node}: ${cures}`)),
     };
   }

@@ -56,7 +56,7 @@ export async function findStandbyObstacles(
     if ((await findMissingResources(reading.engine, required, signal)).length > 0)
       obstacles.push({
         what: `network ${resource.name} belongs to ${provider}, which would not fail over with the app`,
-        cure: `Give both apps the same master and slave, and make sure that ${provider} can fail over automatically.`,
+        cure: `Give both apps the same master and replica, and make sure that ${provider} can fail over automatically.`,
       });
   }
   const ownNeeds = {

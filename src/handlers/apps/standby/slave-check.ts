@@ -51,7 +51,7 @@ export async function blockedSlaveWarnings(
   } catch (thrown) {
     signal.throwIfAborted();
     // The operation itself does not need this check, so its plan must not fail either.
-    const cause = singleLine(`the check of the slave ${slave} failed: ${asCoveyError(thrown).message}`);
+    const cause = singleLine(`the check of the replica ${slave} failed: ${asCoveyError(thrown).message}`);
     obstacle = { cause, fix: `Run \`covey node doctor ${slave}\`.` };
   }
   return obstacle ? [standbyWarning(slave, obstacle)] : [];

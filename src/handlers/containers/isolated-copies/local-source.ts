@@ -51,6 +51,6 @@ export function assertMemoryForCopy(
   throw new CoveyError(
     'refused',
     `${node} does not have enough free memory for a ${term} of ${app}, which uses ${formatSize(needed)}.`,
-    { hint: 'Free up memory on the node, or give the app another slave.' },
+    { hint: 'Free up memory on the node, or give the app another replica.' },
   );
 }

@@ -11,7 +11,7 @@ export const CLUSTER_EVENT_KINDS = {
   'node.version': "The version of a node's peer changed",
   'reach.lost': 'A node cannot reach the peer of another node, although neither is lost',
   'reach.back': 'A node can reach the peer of another node again',
-  'app.deployed': 'An app was deployed or moved: its release, master or slave changed',
+  'app.deployed': 'An app was deployed or moved: its release, master or replica changed',
   'app.takeover': 'An app failed over: its master changed while the previous master was lost',
   'app.stopped': 'An app or some of its services were stopped on request',
   'app.started': 'A stopped app or some of its stopped services were started',

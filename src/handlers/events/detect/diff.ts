@@ -218,7 +218,7 @@ function recordEvents(
     fromMaster: was?.master ?? '',
     fromSlave: was?.slave ?? '',
   };
-  const where = slave === null ? `on ${master}` : `on ${master}, with ${slave} as its slave`;
+  const where = slave === null ? `on ${master}` : `on ${master}, with ${slave} as its replica`;
   const origin = { at, app, node: master };
   if (was !== undefined && was.master !== master && isLost(was.master))
     return [

@@ -78,7 +78,7 @@ export function replicaRebuildJobs(
   }
 
   async function copyTo(app: string, to: string, requestId: string, signal: AbortSignal): Promise<void> {
-    logger.info({ app, to }, 'Creating a new replica, because the app has no live slave');
+    logger.info({ app, to }, 'Creating a new replica, because the app has no live one');
     await changeReplica(
       deps,
       { app, requestId, by: REBUILD_CALLER, wait: true, signal, emit: () => undefined },

@@ -220,7 +220,7 @@ function withoutMaster({ name, record }: RecordedApp, survivors: readonly string
       effect: `Stays down, because its master ${master} is lost. A failover loses the writes since the last replication.`,
       fix: `Fail over with \`covey failover now ${app}\`.`,
     };
-  const lost = `Stays down, because its master ${master} is lost and it has no surviving slave.`;
+  const lost = `Stays down, because its master ${master} is lost and it has no surviving replica.`;
   const restore =
     snapshottedVolumes(record).length > 0
       ? 'restore it from a backup (docs/guides/backups.md, "Restore from a backup")'

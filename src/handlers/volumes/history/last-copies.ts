@@ -37,7 +37,7 @@ export async function waitUntilHistoryIsElsewhere(
         'refused',
         `${node} has the only copy of ${count} of ${apps}, such as ${first.snapshot}.`,
         {
-          hint: `covey copies them to each app's master and slave in the background, and \`covey status\` reports failures. Run \`covey node leave ${shellQuote(node)}\` again later. To leave without them, run \`covey node leave ${shellQuote(node)} --abandon-snapshots\`.`,
+          hint: `covey copies them to each app's master and replica in the background, and \`covey status\` reports failures. Run \`covey node leave ${shellQuote(node)}\` again later. To leave without them, run \`covey node leave ${shellQuote(node)} --abandon-snapshots\`.`,
         },
       );
     }

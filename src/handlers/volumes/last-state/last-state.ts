@@ -42,7 +42,7 @@ export function createLastStateSender(deps: LastStateDeps): SendLastState {
     const refused = (reason: string) =>
       new CoveyError('refused', `Cannot send the last state of ${app}: ${reason}.`);
     const to = record.slave;
-    if (to === null) throw refused('it has no slave');
+    if (to === null) throw refused('it has no replica');
     if (record.importing) throw refused('its import is not complete');
     const confirm = async () => {
       if (!(await gate.isOpen(app, signal)))

@@ -124,7 +124,7 @@ export function createDurableWrites(deps: DurableWriteDeps): DurableWrites {
     period = undefined;
     settle(waiters, !strict && deps.current() !== undefined);
     const effect = strict ? 'rejected' : 'confirmed without it';
-    logger.warn({ app }, `The slave does not receive the writes in time, so they are ${effect}`);
+    logger.warn({ app }, `The replica does not receive the writes in time, so they are ${effect}`);
     deps.onStateChange();
   }
 
@@ -209,7 +209,7 @@ export function createDurableWrites(deps: DurableWriteDeps): DurableWrites {
           if (performance.now() - startedAt > ROUND_WAIT_MS / 2) return;
           period = Symbol();
           nextProbeAt = 0;
-          logger.info({ app }, 'The slave has caught up, so writes wait for it again');
+          logger.info({ app }, 'The replica has caught up, so writes wait for it again');
           deps.onStateChange();
         } else {
           await record(to, () => period === startedIn && !isSuspending);

@@ -10,7 +10,8 @@ export function durableWriteProblems(apps: readonly NamedRecord[], nodes: readon
   return apps.flatMap(({ name: app, record }) => {
     const durable = durableOf(record);
     if (durable === undefined || reportedRoundsOf(nodes, record).durability !== 'suspended') return [];
-    const cause = record.slave === null ? 'it has no slave' : `${record.slave} does not receive them in time`;
+    const cause =
+      record.slave === null ? 'it has no replica' : `${record.slave} does not receive them in time`;
     return statusProblem('durable-writes-suspended', {
       app,
       node: record.master,

@@ -45,7 +45,7 @@ export function createSnapshotAdmission(deps: {
     if (record.master !== from) throw refused(`The master of ${app} is ${record.master}, not ${from}.`);
     if (record.slave !== node)
       throw refused(
-        `The slave of ${app} is ${record.slave ?? 'not set'}, so ${node} does not accept its replicas.`,
+        `The replica of ${app} is ${record.slave ?? 'not set'}, so ${node} does not accept its data.`,
       );
     if (!record.volumes.includes(volume))
       throw refused(`Volume ${volume} is not a replicated volume of ${app}.`);
@@ -54,6 +54,6 @@ export function createSnapshotAdmission(deps: {
 
 function refused(message: string): CoveyError {
   return new CoveyError('refused', message, {
-    hint: "Only an app's master can replicate, and only to the app's slave. Run `covey app list` to see both.",
+    hint: "Only an app's master can replicate, and only to the app's replica. Run `covey app list` to see both.",
   });
 }

@@ -261,9 +261,9 @@ it('rejects a second test of the same app, and records nothing for an app that w
 
 it('rejects an older or a missing slave, and an interval that is too short', async () => {
   reportCapabilities([]);
-  await expect(runTest()).rejects.toThrow('its slave n2 runs an older version');
+  await expect(runTest()).rejects.toThrow('its replica n2 runs an older version');
   changeRecord({ slave: null });
-  await expect(runTest()).rejects.toThrow('it has no slave');
+  await expect(runTest()).rejects.toThrow('it has no replica');
   for (const every of ['5s', '', 'weekly'])
     await expect(schedule(every)).rejects.toMatchObject({ code: 'invalid' });
   expect(state()).toBeUndefined();

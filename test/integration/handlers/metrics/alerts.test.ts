@@ -101,7 +101,7 @@ test.each<Case>([
     [],
   ],
   [
-    'Consul has no leader and an app has lost its slave',
+    'Consul has no leader and an app has lost its replica',
     [series('covey_consul_has_leader', '', '0x90'), series('covey_slave_lost', 'app="shop"', '1x90')],
     ['alertname="CoveyConsulNoLeader",node="node1"', 'alertname="CoveySlaveLost",app="shop",node="node1"'],
   ],

@@ -225,18 +225,18 @@ const record = { master: 'n1', slave: 'n2', commit: 'c', balanced: null };
 const balanced = { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [] };
 
 it.each<[string, string, object, ReturnType<typeof releaseNeedsOf>]>([
-  ['all images on the slave', 'n2', {}, { images: 'all', runs: [] }],
+  ['all images on the replica', 'n2', {}, { images: 'all', runs: [] }],
   ['the multi-node services on an additional node', 'n3', { balanced }, { images: ['web'], runs: ['web'] }],
   [
-    'all images and the multi-node services on a slave that is also an additional node',
+    'all images and the multi-node services on a replica that is also an additional node',
     'n2',
     { balanced },
     { images: 'all', runs: ['web'] },
   ],
   ['nothing on the master', 'n1', { balanced }, undefined],
-  ['nothing on the master, even if it is also named as the slave', 'n1', { slave: 'n1' }, undefined],
+  ['nothing on the master, even if it is also named as the replica', 'n1', { slave: 'n1' }, undefined],
   ['nothing on an unrelated node', 'n3', {}, undefined],
-  ['nothing on other nodes if there is no slave', 'n2', { slave: null }, undefined],
+  ['nothing on other nodes if there is no replica', 'n2', { slave: null }, undefined],
   ['nothing if the original handler deployed the app', 'n2', { commit: undefined }, undefined],
   ['nothing if the commit is empty', 'n2', { commit: '', balanced }, undefined],
 ])('a record requires %s', (_what, node, more, expected) => {

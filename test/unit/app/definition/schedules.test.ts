@@ -77,7 +77,7 @@ describe('replicationIntervalMs', () => {
     ['the default if the schedule has no replication interval', { slave: 'b', schedules }, 'plain', HOUR_MS],
     ["the label's interval", { slave: 'b', schedules }, 'fast', 30 * SECOND_MS],
     ['0 if the label is "off"', { slave: 'b', schedules }, 'never', 0],
-    ['0 without a slave', { slave: null, schedules }, 'fast', 0],
+    ['0 without a replica', { slave: null, schedules }, 'fast', 0],
   ])('returns %s', (_, record, name, interval) => {
     expect(replicationIntervalMs(record, name)).toBe(interval);
   });
@@ -90,13 +90,13 @@ describe('snapshotIntervalMs', () => {
     { volume: 'plain', replicate: '5m' },
   ];
   it.each([
-    ['the default without a slave', { slave: null }, 'data', HOUR_MS],
+    ['the default without a replica', { slave: null }, 'data', HOUR_MS],
     ['the default if only another label is set', { slave: null, schedules }, 'plain', HOUR_MS],
-    ['0 with a slave, because replication takes snapshots', { slave: 'b', schedules }, 'plain', 0],
-    ["the label's interval without a slave", { slave: null, schedules }, 'fast', 30 * SECOND_MS],
-    ["the label's interval with a slave", { slave: 'b', schedules }, 'fast', 30 * SECOND_MS],
+    ['0 with a replica, because replication takes snapshots', { slave: 'b', schedules }, 'plain', 0],
+    ["the label's interval without a replica", { slave: null, schedules }, 'fast', 30 * SECOND_MS],
+    ["the label's interval with a replica", { slave: 'b', schedules }, 'fast', 30 * SECOND_MS],
     [
-      '0 with a slave, even if replication is off',
+      '0 with a replica, even if replication is off',
       { slave: 'b', schedules: [{ volume: 'data', replicate: 'off' }] },
       'data',
       0,
@@ -116,18 +116,18 @@ describe('retentionOn', () => {
   const record = { master: 'a', slave: 'b', volumes: ['db', 'data', 'alone'], schedules };
   it.each<[string, Parameters<typeof retentionOn>, object | null]>([
     [
-      'the default pattern on the master, with the slave as partner',
+      'the default pattern on the master, with the replica as partner',
       ['a', record, 'data'],
       { pattern, partner: 'b' },
     ],
     [
-      'the default pattern on the slave, with the master as partner',
+      'the default pattern on the replica, with the master as partner',
       ['b', record, 'data'],
       { pattern, partner: 'a' },
     ],
     ["the label's pattern", ['a', record, 'db'], { pattern: '5m:1h', partner: 'b' }],
     [
-      'no partner if the app has no slave',
+      'no partner if the app has no replica',
       ['a', { ...record, slave: null }, 'data'],
       { pattern, partner: null },
     ],

@@ -107,12 +107,12 @@ describe('failover warnings', () => {
 
   it.each<[string, ReturnType<typeof volume>[], string | null, unknown[]]>([
     [
-      'are empty if the app has a slave and frequent replication',
+      'are empty if the app has a replica and frequent replication',
       [volume('db', { labels: { 'covey.replicate': '5m' } })],
       'node2',
       [],
     ],
-    ['report a missing slave', [], null, [aWarning('failover-no-slave')]],
+    ['report a missing replica', [], null, [aWarning('failover-no-slave')]],
     [
       'report a volume that is not replicated',
       [volume('db', { replicated: false })],

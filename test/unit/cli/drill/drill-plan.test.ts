@@ -18,11 +18,11 @@ const phases = (...args: Parameters<typeof plan>) =>
 
 describe('the drill plan', () => {
   test.each<[string, string, Parameters<typeof plan>[1], string]>([
-    ['moves the app to its slave, which swaps roles with the master', 'n2', {}, 'n2/n1'],
-    ['moves an app without a slave to the node with the fewest apps', '', {}, 'n3/'],
-    ['moves the app to the specified node and keeps its slave', 'n2', { to: 'n3' }, 'n3/n2'],
+    ['moves the app to its replica, which swaps roles with the master', 'n2', {}, 'n2/n1'],
+    ['moves an app without a replica to the node with the fewest apps', '', {}, 'n3/'],
+    ['moves the app to the specified node and keeps its replica', 'n2', { to: 'n3' }, 'n3/n2'],
     [
-      'moves the app to the node with the fewest apps if its slave is down',
+      'moves the app to the node with the fewest apps if its replica is down',
       'n4',
       { nodes: [...three, node('n4', 0, 'failed')] },
       'n3/n4',

@@ -61,7 +61,7 @@ test('prints a table with the error below each failed operation, and warns about
 test.each<[string, PastOperation, string, string]>([
   ['a failover', { ...move, takeover: true }, 'takeover', 'node1/node2 -> node2/node1'],
   [
-    'a change of the slave',
+    'a change of the replica',
     { ...row, fromMaster: 'node1', toSlave: 'node3' },
     'deploy',
     'node1 -> node1/node3',
@@ -93,7 +93,7 @@ test('notes below a successful operation that it removed the slave', () => {
       .split('\n')
       .slice(2);
   expect(lines(forgotten)).toEqual([
-    '  This operation removed node2 as the slave, because no slave was specified.',
+    '  This operation removed node2 as the replica, because none was specified.',
   ]);
   expect(lines({ ...forgotten, outcome: 'failed', errorMessage: 'no' })).toEqual(['  no']);
   expect(lines(move)).toEqual([]);

@@ -38,7 +38,7 @@ differences from docker compose:
 
 it.each([
   ['the volume exists', { isNewVolume: () => false }, /db {2}replicated$/m],
-  ['the app has no slave', { hasReplica: false }, /db {2}on the master only \(no slave\)/],
+  ['the app has no replica', { hasReplica: false }, /db {2}on the master only \(no replica\)/],
 ])('the summary does not promise a seed or a replica if %s', (_, options, line) => {
   expect(summaryLines(summary, options).join('\n')).toMatch(line);
 });

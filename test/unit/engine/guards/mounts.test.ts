@@ -28,7 +28,7 @@ describe('the mount guard', () => {
       'Volume foo_db belongs to foo, whose master is n2.',
     ],
     [
-      'rejects a volume of an app whose slave is this node',
+      'rejects a volume of an app whose replica is this node',
       view(app('foo', 'n2', { slave: 'n1', volumes })),
       'foo_db',
       'Volume foo_db belongs to foo, whose master is n2.',

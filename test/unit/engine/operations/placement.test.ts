@@ -52,7 +52,7 @@ describe('assertReplicas', () => {
   });
 
   it.each([
-    ['n2', 'n3', /slave instead, with `--master n2`/],
+    ['n2', 'n3', /replica instead, with `--master n2`/],
     ['n2', 'n2', /Bring n1 back/],
     [null, 'n2', /Bring n1 back/],
   ])('suggests the next step for slave %s and requested master %s', (slave, master, hint) => {

@@ -282,11 +282,11 @@ describe('a deploy to several nodes', () => {
   it.each<[string, Placement, Placement]>([
     ['stays an additional node', { nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }],
     [
-      'stays an additional node and the slave',
+      'stays an additional node and the replica',
       { slave: 'n2', nodes: ['n1', 'n2'] },
       { slave: 'n2', nodes: ['n1', 'n2'] },
     ],
-    ['becomes the slave instead', { nodes: ['n1', 'n2'] }, { slave: 'n2', nodes: null }],
+    ['becomes the replica instead', { nodes: ['n1', 'n2'] }, { slave: 'n2', nodes: null }],
     ['loses its role', { nodes: ['n1', 'n2'] }, { nodes: null }],
   ])(
     'keeps earlier release directories only on nodes that keep the release: a node that %s',

@@ -15,7 +15,7 @@ describe('a deploy plan', () => {
       [...FRONT, ...RUN],
     ],
     [
-      'a new app with a slave',
+      'a new app with a replica',
       { after: { master: 'n1', slave: 'n2' } },
       ['fetch@n2', ...FRONT, ...RUN, 'build-ready@n2'],
     ],
@@ -30,27 +30,27 @@ describe('a deploy plan', () => {
       [...FRONT, 'stop@n1', 'snapshot@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'a redeploy with the same slave',
+      'a redeploy with the same replica',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1', slave: 'n2' } },
       ['fetch@n2', ...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'clear@n2', 'build-ready@n2'],
     ],
     [
-      'a redeploy that adds a slave',
+      'a redeploy that adds a replica',
       { before: { master: 'n1' }, after: { master: 'n1', slave: 'n2' } },
       ['fetch@n2', ...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'build-ready@n2'],
     ],
     [
-      'a redeploy that changes the slave',
+      'a redeploy that changes the replica',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1', slave: 'n3' } },
       ['fetch@n3', ...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'clear@n2', 'build-ready@n3'],
     ],
     [
-      'a redeploy that drops the slave',
+      'a redeploy that drops the replica',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1' } },
       [...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'clear@n2'],
     ],
     [
-      'a redeploy that drops a dead slave',
+      'a redeploy that drops a dead replica',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1' }, live: ['n1', 'n4'] },
       [...FRONT, 'stop@n1', ...RUN, 'clear@n1'],
     ],
@@ -65,7 +65,7 @@ describe('a deploy plan', () => {
       [...FRONT, 'stop@n1', 'snapshot@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'a move that swaps master and slave',
+      'a move that swaps master and replica',
       {
         before: { master: 'n1', slave: 'n2', volumes: ['d'] },
         after: { master: 'n2', slave: 'n1', volumes: ['d'] },
@@ -91,7 +91,7 @@ describe('a deploy plan', () => {
       ],
     ],
     [
-      'a move to a third node without a slave',
+      'a move to a third node without a replica',
       { before: { master: 'n1', slave: 'n2', volumes: ['d'] }, after: { master: 'n3', volumes: ['d'] } },
       [
         'build@n3',
@@ -180,7 +180,7 @@ describe('a deploy plan', () => {
 
   it.each([
     ['a redeploy', { master: 'n1', slave: 'n2' }],
-    ['a swap of master and slave', { master: 'n2', slave: 'n1' }],
+    ['a swap of master and replica', { master: 'n2', slave: 'n1' }],
     ['a new app', undefined],
   ])("lets the slave fetch the release's commit from the master in case of %s", (_label, before) => {
     const all = plan({ ...(before ? { before } : {}), after: { master: 'n1', slave: 'n2' } });

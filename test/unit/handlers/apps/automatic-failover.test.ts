@@ -19,7 +19,7 @@ const NO_LONGER_APPLIES =
   "The automatic failover of a from node1 to node2 no longer applies, because the app's record has changed.";
 it.each<[string, object, string]>([
   ['has another master', { master: 'node3' }, NO_LONGER_APPLIES],
-  ['has another slave', { slave: 'node3' }, NO_LONGER_APPLIES],
+  ['has another replica', { slave: 'node3' }, NO_LONGER_APPLIES],
   ['no longer enables automatic failover', { takeover: null }, NO_LONGER_APPLIES],
   ['has a live master again', {}, 'node1, the master of a, is alive.'],
 ])('an automatic failover is rejected if the app meanwhile %s', async (_what, overrides, message) => {

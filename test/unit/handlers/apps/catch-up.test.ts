@@ -171,7 +171,7 @@ it('a slave fetches exactly the images that run on the master, and starts nothin
 });
 
 it.each<[string, object]>([
-  ['another node is the slave', { slave: 'n3' }],
+  ['another node is the replica', { slave: 'n3' }],
   ['it has become the master', { master: 'n2', slave: 'n2' }],
   ['the record names no commit', { slave: 'n2', commit: undefined }],
 ])('a node fetches no release as a slave if %s', async (_why, overrides) => {

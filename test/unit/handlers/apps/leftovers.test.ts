@@ -4,7 +4,7 @@ import { removeLeftovers } from '../../../../src/handlers/apps/leftovers.ts';
 import { loneNode, storedReleases } from './lone-node.ts';
 
 it.each([
-  ['the slave retains the release and the git data of earlier ones', 'n2', '/deploy/shop-id', ['shop-a']],
+  ['the replica retains the release and the git data of earlier ones', 'n2', '/deploy/shop-id', ['shop-a']],
   ['any other node retains nothing', 'n3', '', []],
 ])("when an app's leftovers are removed, %s", async (_who, slave, directory, past) => {
   const { deps, done } = loneNode({ slave }, { releases: storedReleases({ a: 'c1', id: 'c' }) });
@@ -26,7 +26,7 @@ it.each<[string, object, string[] | undefined]>([
     ['old'],
   ],
   ['retains its images if it runs services of the app', {}, undefined],
-  ['retains its images if it is the slave', { balanced: undefined, slave: 'n2' }, undefined],
+  ['retains its images if it is the replica', { balanced: undefined, slave: 'n2' }, undefined],
 ])('a former master of an app %s', async (_what, overrides, keep) => {
   const record = { repo_url: 'u', branch: 'b', master: 'n1', deploy_id: 'id' };
   const releases = Object.entries({ n2: 'old', n1: 'new' }).map(([node, id]) => ({

@@ -135,7 +135,7 @@ it.each<[string, TestApp]>([
   ['the time zone', mounting('/etc/timezone', READ_ONLY)],
   ['a path of an app without settings', { ...mounting('/opt/conf', READ_ONLY), record: { settings: null } }],
   ['an app without automatic failover', { ...joining('backend'), record: { protection_goal: null } }],
-  ['the app of another slave', { ...joining('backend'), record: { slave: 'n3' } }],
+  ['the app of another replica', { ...joining('backend'), record: { slave: 'n3' } }],
   ['an app whose release has not arrived', { ...joining('backend'), record: { deploy_id: '2' } }],
 ])('reports no obstacle for %s', async (_, shop) => {
   expect(await (await createSlave({ shop })).refresh()).toEqual({});
@@ -161,7 +161,7 @@ it('withdraws an obstacle in the first round after its fix', async () => {
 
 it.each([
   ['fails over with it', {}, {}],
-  ['has another slave', { slave: 'n3' }, { shop: expect.stringContaining('belongs to db') }],
+  ['has another replica', { slave: 'n3' }, { shop: expect.stringContaining('belongs to db') }],
   ['fails over only manually', { protection_goal: null }, { shop: expect.stringContaining('belongs to db') }],
 ])("an app can use another app's network only if that one arrives too: it %s", async (_, fields, causes) => {
   const db = { record: { outside: { networks: ['db_default'] }, ...fields } };

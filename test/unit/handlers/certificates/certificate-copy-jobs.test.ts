@@ -27,7 +27,7 @@ const viewWith = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: ne
 describe('certificateCopiesOf', () => {
   it.each<[string, ViewedApp, unknown[]]>([
     [
-      'lists the hosts of an app whose slave is this node',
+      'lists the hosts of an app whose replica is this node',
       shop(),
       [{ app: 'shop', master: 'node1', hosts: ['a.lab'], isServed: false }],
     ],
@@ -36,7 +36,7 @@ describe('certificateCopiesOf', () => {
       shop({ slave: null, balanced }),
       [{ app: 'shop', master: 'node1', hosts: ['a.lab'], isServed: true }],
     ],
-    ['skips an app with another slave', shop({ slave: 'node3' }), []],
+    ['skips an app with another replica', shop({ slave: 'node3' }), []],
     ['skips an app whose master is this node', shop({ master: 'node2', slave: 'node3' }), []],
     ['skips an app without a site', shop({ domains: [] }), []],
     ['skips a domain that is not a valid host name', shop({ domains: ['a b'] }), []],

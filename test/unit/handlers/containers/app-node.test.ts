@@ -38,7 +38,7 @@ it('an additional node can be requested while the master is down', () => {
 
 it.each([
   [
-    'the slave, which runs no services',
+    'the replica, which runs no services',
     'n4',
     'shop runs no services on n4.',
     "Choose one of the app's nodes: n1, n2, n3.",

@@ -262,7 +262,7 @@ describe('a slave', () => {
     ['a rename that had started the app under its new name', 0, 'rename', 'node1', startAction, {}],
     ['a deploy whose data may have been replicated', 0, 'deploy', 'node1', startAction, { begun: 1 }],
     [
-      'a rollback whose data the slave does not have',
+      'a rollback whose data the replica does not have',
       0,
       'rollback',
       'node1',

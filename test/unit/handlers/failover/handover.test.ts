@@ -156,7 +156,7 @@ it('ends the handover of a previous peer, but not with a lease that was written 
 });
 
 it.each<[string, MemoryState]>([
-  ['its slave is unreachable', { nodes: [{ name: 'node1', reachable: true }] }],
+  ['its replica is unreachable', { nodes: [{ name: 'node1', reachable: true }] }],
   ['Consul has no leader', { consulHasLeader: false }],
   ['nothing could stop it without Docker', { leases: leaseOf(false) }],
 ])('leaves an app running if %s', async (_label, state) => {
@@ -208,7 +208,7 @@ describe('a full store', () => {
   });
 
   it.each([
-    ['the slave node2 has too little free space', [0, 4, 20]],
+    ['the replica node2 has too little free space', [0, 4, 20]],
     ['the volume store of another node is full too', [0, 20, 0.1]],
   ])('leaves an app running, and status reports it, if %s', async (reason, free) => {
     const memory = start(withFreeSpace(...free));

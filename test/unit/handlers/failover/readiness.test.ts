@@ -48,7 +48,7 @@ it('the status reports a slave without the release only while the slave is reach
   const lacking = [{ app: 'a', error: "Docker's disk is full" }];
   const nodes = (ready.nodes ?? []).map((each) => (each.name === 'node2' ? { ...each, lacking } : each));
   expect(await notices({ nodes })).toEqual([
-    "The slave node2 does not have the release of a, so a failover would need git or a registry: Docker's disk is full.",
+    "The replica node2 does not have the release of a, so a failover would need git or a registry: Docker's disk is full.",
   ]);
   const slaveUnreachable = nodes.map((each) => ({ ...each, reachable: each.name !== 'node2' }));
   expect(await notices({ nodes: slaveUnreachable })).not.toContainEqual(expect.stringContaining('registry'));
@@ -106,9 +106,9 @@ describe('the status', () => {
         'a clock was wrong, or the volume has not been replicated yet',
     ],
     [
-      'the app has no slave',
+      'the app has no replica',
       { records: { a: record({ slave: null }) } },
-      'a has automatic failover enabled, but no slave. Deploy the app with `--replica NODE`.',
+      'a has automatic failover enabled, but no replica. Deploy the app with `--replica NODE`.',
     ],
     [
       'the replica is too old',

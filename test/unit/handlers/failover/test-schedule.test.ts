@@ -26,7 +26,7 @@ it.each<[string, FailoverTestState, object, number[]]>([
   ['is due an hour after a failure', { schedule, last: failed }, {}, [NOW + HOUR_MS]],
   ['does not run without a schedule', { last: passed(20) }, {}, []],
   ['does not run for an app of another master', { schedule }, { master: 'n3' }, []],
-  ['does not run without a slave', { schedule }, { slave: null }, []],
+  ['does not run without a replica', { schedule }, { slave: null }, []],
   ['does not run for a stopped app', { schedule }, stopped, []],
   ["ignores an earlier app's schedule", { schedule, created_at: 1 }, { created_at: 2 }, []],
 ])('a scheduled test %s', async (_, state, fields, due) => {

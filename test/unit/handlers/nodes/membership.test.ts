@@ -159,12 +159,12 @@ describe('a live node', () => {
       { code: 'refused', message: 'Consul would lose its majority without node4, because node2 failed.' },
     ],
     [
-      'is the master or the slave of apps',
+      'is the master or the replica of apps',
       alive,
       { 'app/a': record('node4'), 'app/b': record('node4', 'node1'), 'app/c': record('node1', 'node4') },
       {
         code: 'refused',
-        message: 'node4 is still the master of a, b, and the slave of c.',
+        message: 'node4 is still the master of a, b, and the replica of c.',
         hint: expect.stringMatching(/drain NODE --replicas/),
       },
     ],
@@ -270,10 +270,10 @@ describe('removing a lost node', () => {
       },
     ],
     [
-      'has left but is still the slave of an app',
+      'has left but is still the replica of an app',
       { ...alive, node4: 'left' },
       { 'app/a': record('node1', 'node4') },
-      { code: 'refused', message: 'node4 is still the slave of a.' },
+      { code: 'refused', message: 'node4 is still the replica of a.' },
     ],
   ])('is rejected if the node %s', async (_, states, keys, error) => {
     const world = cluster(states, keys);

@@ -38,7 +38,7 @@ const takeover = { master: 'n2', losesSlave: true };
 it('a failover that leaves an app without its slave is a problem, with both ways to clear it', async () => {
   const deploy = 'covey app deploy https://h/shop main --same-commit';
   expect(await problemsAfter(replicated, takeover)).toEqual([
-    `${name} has had no replica since its failover. Add a slave with \`${deploy} --replica NODE\`. ` +
+    `${name} has had no replica since its failover. Add a replica with \`${deploy} --replica NODE\`. ` +
       `To continue without one, run \`${deploy} --master n2\`.`,
   ]);
 });
@@ -51,11 +51,14 @@ it.each([
 });
 
 it.each<[string, Deploy[]]>([
-  ['the app never had a slave', [{ master: 'n1' }, takeover]],
-  ['the failover names a new slave', [replicated, { ...takeover, slave: 'n3' }]],
-  ['a later deploy names a slave', [replicated, takeover, { master: 'n2', slave: 'n1' }]],
-  ['the operator declines a slave', [replicated, takeover, { master: 'n2', declinesSlave: true }]],
-  ['the new slave is dropped later', [replicated, takeover, { master: 'n2', slave: 'n1' }, { master: 'n2' }]],
+  ['the app never had a replica', [{ master: 'n1' }, takeover]],
+  ['the failover names a new replica', [replicated, { ...takeover, slave: 'n3' }]],
+  ['a later deploy names a replica', [replicated, takeover, { master: 'n2', slave: 'n1' }]],
+  ['the operator declines a replica', [replicated, takeover, { master: 'n2', declinesSlave: true }]],
+  [
+    'the new replica is dropped later',
+    [replicated, takeover, { master: 'n2', slave: 'n1' }, { master: 'n2' }],
+  ],
 ])('there is no problem if %s', async (_, deploys) => {
   expect(await problemsAfter(...deploys)).toEqual([]);
 });

@@ -56,13 +56,13 @@ describe('an app whose master is dead', () => {
   });
 
   it.each([
-    ['it has no slave', ['n1'], {}, {}, 'Start n1. A failover is not possible without a slave.'],
+    ['it has no replica', ['n1'], {}, {}, 'Start n1. A failover is not possible without a replica.'],
     [
-      'its slave is dead too',
+      'its replica is dead too',
       ['n1', 'n3'],
       { slave: 'n3' },
       {},
-      'Start n1. A failover is not possible, because the slave n3 is not alive either.',
+      'Start n1. A failover is not possible, because the replica n3 is not alive either.',
     ],
     [
       'Consul has no leader',

@@ -125,7 +125,7 @@ describe('the data at risk', () => {
   it.each([
     ['the last replication, not from the date of the snapshot', '', 600],
     ['the last comparison if the volume equals the replica', 'replica', 10],
-    ['the last replication if the volume equals a snapshot that the slave does not have', 'other', 600],
+    ['the last replication if the volume equals a snapshot that the replica does not have', 'other', 600],
   ])('is counted from %s', async (_, unchangedSince, age) => {
     const result = await seconds({ sent: { replicatedAt: ago(600), unchangedSince, unchangedAt: ago(10) } });
     expect(result).toBeGreaterThanOrEqual(age + 2);
@@ -134,7 +134,7 @@ describe('the data at risk', () => {
 
   it.each<[string, TestApp, number]>([
     ['the app has no volumes', { record: { volumes: [] } }, 0],
-    ['the app has no slave', { slave: null }, -1],
+    ['the app has no replica', { slave: null }, -1],
     ['one of two volumes has no replica', { record: { volumes: ['a_db', 'a_files'] } }, -1],
     ['the replica is dated in the future', { sent: { replicatedAt: ago(-3_600) } }, -1],
     ['the app writes to a volume outside the store', { sent: { troubleReason: 'volume-not-on-btrfs' } }, -1],
@@ -149,7 +149,7 @@ const suspended = { protection_goal: { replica: true, failover: true, suspended:
 it.each<[string, TestApp, TestCluster, string, string[]]>([
   ['full protection', {}, {}, 'automatic', []],
   ['no automatic failover', { record: manual }, {}, 'manual', []],
-  ['no slave by choice', { slave: null, record: manual }, {}, 'none', []],
+  ['no replica by choice', { slave: null, record: manual }, {}, 'none', []],
   ['one node', { slave: null, record: suspended }, { count: 1 }, 'none', []],
   ['two nodes', { record: suspended }, { count: 2 }, 'manual', []],
   [
@@ -160,29 +160,29 @@ it.each<[string, TestApp, TestCluster, string, string[]]>([
     ['slave-lost a'],
   ],
   ['only one allowed node', { slave: null, record: { owner: 't' } }, { tenantNodes: ['n1'] }, 'none', []],
-  ['no slave yet', { slave: null }, {}, 'none', ['replica-missing a']],
-  ['a lost slave', { slave: null, record: { slave_lost: true } }, {}, 'none', ['slave-lost a']],
-  ['a dead slave', {}, { nodes: { n2: { reachable: false } } }, 'none', ['slave-unreachable a n2']],
+  ['no replica yet', { slave: null }, {}, 'none', ['replica-missing a']],
+  ['a lost replica', { slave: null, record: { slave_lost: true } }, {}, 'none', ['slave-lost a']],
+  ['a dead replica', {}, { nodes: { n2: { reachable: false } } }, 'none', ['slave-unreachable a n2']],
   ['no spare voter', {}, { nodes: { n3: { reachable: false } } }, 'manual', ['failover-blocked a n2']],
   ['a first copy that takes long', uncopied, {}, 'none', ['failover-blocked a n2']],
   ['a deleted replica', { hasReplica: false, record: manual }, {}, 'none', ['replica-missing a n2 a_db']],
-  ['a small slave', { memory: 9 }, {}, 'automatic', ['failover-no-capacity a n2']],
+  ['a small replica', { memory: 9 }, {}, 'automatic', ['failover-no-capacity a n2']],
   [
-    'a full slave',
+    'a full replica',
     {},
     { nodes: { n2: { load: nodeLoad(8, 0.1) } } },
     'automatic',
     ['failover-no-capacity a n2'],
   ],
   [
-    'a move to a small slave',
+    'a move to a small replica',
     { memory: 9 },
     { nodes: { n2: { containers: [{ app: 'a', state: 'running' }] } } },
     'automatic',
     [],
   ],
   [
-    'a slave in its zone',
+    'a replica in its zone',
     {},
     { nodes: { n1: { zone: 'x' }, n2: { zone: 'x' }, n3: { zone: 'y' } } },
     'automatic',

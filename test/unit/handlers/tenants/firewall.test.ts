@@ -52,7 +52,7 @@ it.each<[string, Situation]>([
 });
 
 it.each<[string, Situation, RegExp]>([
-  ['the node is only the slave', { rules: '', app: { master: 'n2', slave: 'n1' } }, /own ports, .*bridge$/],
+  ['the node is only the replica', { rules: '', app: { master: 'n2', slave: 'n1' } }, /own ports, .*bridge$/],
   ['an earlier rule opens the ports', { isReachable: true }, /from the node's own ports$/],
   [
     'only one port is closed',

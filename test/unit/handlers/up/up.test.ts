@@ -380,7 +380,12 @@ describe('Up', () => {
   test.each<[string, object | undefined, Partial<UpRequest>, string[]]>([
     ['`noStart` leaves a new app stopped', undefined, { source: git, noStart: true }, ['stays-stopped']],
     ['`noStart` stops a running app', shop, { source: git, noStart: true }, ['app-stops']],
-    ['`noStart` is not lost in a change of the slave', shop, { noSlave: true, noStart: true }, ['app-stops']],
+    [
+      '`noStart` is not lost in a change of the replica',
+      shop,
+      { noSlave: true, noStart: true },
+      ['app-stops'],
+    ],
     [
       '`noStart` stops the rest of an app',
       { ...shop, ct: { web: 'w', db: 'd' }, stopped: { ...awaitsUp, services: ['web'] } },

@@ -33,7 +33,7 @@ describe('a volume row', () => {
       { intervalMs: 30_000 },
     ],
     [
-      'has no lag without a slave',
+      'has no lag without a replica',
       { slave: null },
       both,
       { slave: '', lastReplicatedAt: 0, lagMs: -1, intervalMs: 0 },
@@ -51,19 +51,19 @@ describe('a volume row', () => {
       { error: 'full' },
     ],
     [
-      'ignores a replication to a slave that is not the recorded one',
+      'ignores a replication to a replica that is not the recorded one',
       { slave: 'node3' },
       [node('node1', { ...onMaster, replicationError: 'full' }), node('node2', onSlave)],
       { slave: 'node3', lastReplicatedAt: 0, lagMs: -1 },
     ],
     [
-      'has the values that the slave reports if the master is unreachable',
+      'has the values that the replica reports if the master is unreachable',
       {},
       [unreachable, node('node2', onSlave)],
       { lastSnapshot: 'db@old', lastSnapshotAt: NOW - HOUR, lastReplicatedAt: NOW - HOUR, lagMs: HOUR },
     ],
     [
-      'has no lag if the slave has no snapshot, whatever the master has sent',
+      'has no lag if the replica has no snapshot, whatever the master has sent',
       {},
       [node('node1', onMaster), node('node2')],
       { lastReplicatedAt: 0, lagMs: -1 },

@@ -113,12 +113,12 @@ it.each<[string, Node, { started: boolean; again: boolean }]>([
     { started: true, again: false },
   ],
   [
-    'waits if the slave was lost during an uncommitted failover',
+    'waits if the replica was lost during an uncommitted failover',
     { journal: journal() },
     { started: false, again: true },
   ],
   [
-    'without automatic failover starts despite an uncommitted start on the slave',
+    'without automatic failover starts despite an uncommitted start on the replica',
     { journal: journal(), known: record({ takeover: null }), covers: false },
     { started: true, again: false },
   ],

@@ -12,7 +12,7 @@ describe('a booting node', () => {
       ['stop web', 'stop db'],
     ],
     [
-      'stops an app whose slave it is',
+      'stops an app whose replica it is',
       view(app('foo', 'n2', { slave: 'n1' })),
       { containers: [container('web', 'foo')] },
       ['stop web'],

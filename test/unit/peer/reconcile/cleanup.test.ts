@@ -96,13 +96,13 @@ describe.concurrent('the cleanup of leftovers on a node', () => {
       [],
     ],
     [
-      'keeps the release that a future slave is receiving',
+      'keeps the release that a future replica is receiving',
       view({ name: 'a_m.1', master: 'n2' }),
       { releaseDirs: ['/deploy/a_m.1-now'], locked: ['lock/replica-copy/n1/a_m.1'] },
       [],
     ],
     [
-      'removes the old containers of a future slave',
+      'removes the old containers of a future replica',
       view({ name: 'a_m.1', master: 'n2' }),
       { projects: ['am1'], locked: ['lock/replica-copy/n1/a_m.1'] },
       ['a_m.1'],
@@ -114,13 +114,13 @@ describe.concurrent('the cleanup of leftovers on a node', () => {
       ['a_m.1'],
     ],
     [
-      "keeps a slave's only directory, of any release",
+      "keeps a replica's only directory, of any release",
       view({ name: 'a_m.1', master: 'n2', slave: 'n1' }, { name: 'b_m.1', master: 'n2', slave: 'n1' }),
       { releaseDirs: ['/deploy/a_m.1-now', '/deploy/b_m.1-old'] },
       [],
     ],
     [
-      "removes a slave's old directories if it has the current one",
+      "removes a replica's old directories if it has the current one",
       view({ name: 'a_m.1', master: 'n2', slave: 'n1' }),
       { releaseDirs: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
       ['a_m.1'],

@@ -126,8 +126,8 @@ it.concurrent('a slave inspects the images of its two services only once per rel
 
 it.concurrent.each<[string, object]>([
   ['the master', { master: 'n2' }],
-  ['neither the master nor the slave', { slave: 'n3' }],
-  ['the slave of an app with a legacy record', { commit: undefined }],
+  ['neither the master nor the replica', { slave: 'n3' }],
+  ['the replica of an app with a legacy record', { commit: undefined }],
 ])('a node does not fetch the release if it is %s', async (_what, more) => {
   const { reconcile, fetched, queries } = await slave(['folder', 'images']);
   await reconcile([viewWith(more)]);

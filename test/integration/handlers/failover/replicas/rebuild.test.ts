@@ -84,7 +84,7 @@ test('ignores the time without a Consul majority', async () => {
 
 test.each([
   ['no goal', { protection_goal: undefined }],
-  ['a declined slave', { protection_goal: { ...GOAL, replica: false } }],
+  ['a declined replica', { protection_goal: { ...GOAL, replica: false } }],
   ['an unfinished import', { importing: { source: 'old' } }],
   ['another master', { master: 'n2' }],
 ])('does not rebuild an app with %s', async (_, fields) => {

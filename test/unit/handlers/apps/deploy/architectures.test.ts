@@ -21,17 +21,17 @@ const check = (record: AppRecord, old?: AppRecord) =>
 
 it.each([
   ['a new app', recordOn('x1', 'arm'), undefined],
-  ['a new slave', recordOn('x1', 'arm'), recordOn('x1', 'x2')],
-  ['a move that makes the old master the slave', recordOn('arm', 'x1'), recordOn('x1', 'x2')],
+  ['a new replica', recordOn('x1', 'arm'), recordOn('x1', 'x2')],
+  ['a move that makes the old master the replica', recordOn('arm', 'x1'), recordOn('x1', 'x2')],
 ])('rejects a slave of another architecture for %s', async (_name, record, old) => {
   await expect(check(record, old)).rejects.toMatchObject({
     code: 'refused',
-    message: expect.stringMatching(/^The slave \w+ \(a\w+64\) cannot run the images of the master/),
+    message: expect.stringMatching(/^The replica \w+ \(a\w+64\) cannot run the images of the master/),
   });
 });
 
 it.each([
-  ['an existing pair', recordOn('x1', 'arm'), recordOn('x1', 'arm'), 'The slave arm (arm64) cannot run'],
+  ['an existing pair', recordOn('x1', 'arm'), recordOn('x1', 'arm'), 'The replica arm (arm64) cannot run'],
   ['a move', recordOn('arm'), recordOn('x1'), 'moves from x1 (amd64) to arm (arm64)'],
   [
     'an additional node',

@@ -256,9 +256,9 @@ it('retains master and slave if none is named, and warns if only the slave is om
     undefined,
     expect.arrayContaining(['n1', 'n2']),
   ]);
-  expect(again.plans[0]?.warnings?.join()).not.toContain('no longer has a slave');
+  expect(again.plans[0]?.warnings?.join()).not.toContain('no longer has a replica');
   const slaveOmitted = await runDeploy({ bakery }, { master: 'n1' });
-  expect(slaveOmitted.plans[0]?.warnings?.join()).toContain('no longer has a slave (it was n2)');
+  expect(slaveOmitted.plans[0]?.warnings?.join()).toContain('no longer has a replica (it was n2)');
 });
 
 describe('two apps that use the same volume, as earlier versions allowed', () => {

@@ -179,14 +179,14 @@ describe('the order in which nodes try to fetch', () => {
   const old = (master: string) => ({ name: 'foo', index: 1, record: { master } }) as never;
   it.each([
     [
-      'is the coordinator, the old master, the slave, and then the others',
+      'is the coordinator, the old master, the replica, and then the others',
       old('c'),
       'd',
       ['e', 'c', 'd', 'a', 'b'],
     ],
     ['omits an old master that is dead', old('z'), '', ['e', 'a', 'b', 'c', 'd']],
     [
-      'is the coordinator, the slave, and then the others for a new app',
+      'is the coordinator, the replica, and then the others for a new app',
       undefined,
       'b',
       ['e', 'b', 'a', 'c', 'd'],

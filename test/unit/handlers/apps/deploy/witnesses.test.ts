@@ -15,7 +15,7 @@ const admit = (master: string, slave: string, old?: object, from: 'volumes' | 'r
 
 it('a witness is refused as a named master or slave', () => {
   expect(() => admit('w', '')).toThrow('Cannot use w as the master');
-  expect(() => admit('n1', 'w')).toThrow('Cannot use w as the slave');
+  expect(() => admit('n1', 'w')).toThrow('Cannot use w as the replica');
 });
 
 it('a slave that has become a witness allows a redeploy and a failover, but no move to it', () => {

@@ -42,12 +42,12 @@ describe('the node of a rehearsal', () => {
 
   it.each([
     ['the request moves the app', { spec: { master: 'n3' } }, 'refused', 'moves the app'],
-    ['the request changes the slave', { spec: { slave: 'n3' } }, 'refused', 'changes its slave'],
+    ['the request changes the replica', { spec: { slave: 'n3' } }, 'refused', 'changes its replica'],
     ['update.sh would run', { spec: { update: true } }, 'refused', 'update.sh'],
     ['the app is a preview', { record: { trial: {} } }, 'refused', 'preview'],
-    ['the slave is down', { live: ['n1', 'n3'], spec: { slave: 'n3' } }, 'unavailable', 'n2 is not alive'],
+    ['the replica is down', { live: ['n1', 'n3'], spec: { slave: 'n3' } }, 'unavailable', 'n2 is not alive'],
     ['the master is older', { older: 'n1' }, 'refused', 'n1 runs an older version'],
-    ['the slave is older', { older: 'n2' }, 'refused', 'n2 runs an older version'],
+    ['the replica is older', { older: 'n2' }, 'refused', 'n2 runs an older version'],
   ])('is not chosen if %s', (_, options, code, text) => {
     expect(() => admit(options)).toThrow(
       expect.objectContaining({ code, message: expect.stringContaining(text) }),

@@ -221,7 +221,7 @@ it.each<Rejection>([
   ["another app's project", { keys: { 'app/st-ore': otherApp({}) } }, 'conflict', 'already taken'],
   ['snapshots under the new name', { leftovers: ['store_db'] }, 'conflict', 'store_db on n3'],
   ['backups under the new name', { keys: { 'covey/backups/store': {} } }, 'conflict', 'backups'],
-  ['a slave that is down', { down: ['n2'] }, 'refused', 'n2 is unreachable'],
+  ['a replica that is down', { down: ['n2'] }, 'refused', 'n2 is unreachable'],
   ['an import', { record: { importing: { source: 'a@b:/c' } } }, 'refused', 'import'],
   ['a preview', { record: { trial: { of: 'a', label: 'b', hosts: {}, until: 0 } } }, 'refused', 'preview'],
   [

@@ -13,7 +13,12 @@ describe('app events', () => {
     ['app.deployed for a new record', {}, shop(5), [`app.deployed ${APP} node1`]],
     ['nothing for an unchanged record', shop(5), shop(5), []],
     ['app.deployed for a new release', shop(5), shop(6, { deploy_id: 'd2' }), [`app.deployed ${APP} node1`]],
-    ['app.deployed for a change of slave', shop(5), shop(6, { slave: null }), [`app.deployed ${APP} node1`]],
+    [
+      'app.deployed for a change of replica',
+      shop(5),
+      shop(6, { slave: null }),
+      [`app.deployed ${APP} node1`],
+    ],
     [
       'app.deployed for a change of master',
       shop(5),
@@ -49,7 +54,7 @@ describe('app events', () => {
     const after = shop(6, { master: 'node2', slave: 'node1', commit: 'abc', deploy_id: 'd2' });
     expect(diffObservations(observation(shop(5)), observation(after))).toMatchObject([
       {
-        text: `${APP} was deployed on node2, with node1 as its slave. It previously ran on node1.`,
+        text: `${APP} was deployed on node2, with node1 as its replica. It previously ran on node1.`,
         details: {
           generation: '6',
           master: 'node2',

@@ -96,7 +96,7 @@ it.each([
   ['an abbreviated commit', { commit: 'abc' }, '"abc" is not a full commit hash'],
   ['a new app without a master', { master: '' }, 'No master was specified.'],
   ['a dead master', { master: 'n2' }, 'Cannot use n2 as the master: Consul reports the node as'],
-  ['an unknown slave', { slave: 'n9' }, 'Cannot use n9 as the slave: there is no such node.'],
+  ['an unknown replica', { slave: 'n9' }, 'Cannot use n9 as the replica: there is no such node.'],
 ])('rejects %s before it receives any data', async (_what, changed, message) => {
   const { kv, added, send } = node();
   await expect(send(changed)).rejects.toThrow(message);

@@ -20,9 +20,9 @@ const fact = {
 };
 
 it.each([
-  ['uses the report of a reachable slave', 'alive', 0, 'db@1'],
+  ['uses the report of a reachable replica', 'alive', 0, 'db@1'],
   ['ignores the report after one failed gossip exchange', 'alive', 1, undefined],
-  ['ignores the report if Consul lists the slave as failed', 'failed', 0, undefined],
+  ['ignores the report if Consul lists the replica as failed', 'failed', 0, undefined],
 ])('the idle check %s', (_, state, failures, expected) => {
   const gossip = {
     states: () => new Map([['node2', { entries: [{ key: 'volume/db', value: JSON.stringify(fact) }] }]]),

@@ -34,7 +34,7 @@ describe('volumesToPurge', () => {
   };
   it.each<[string, string, ViewedApp[], unknown[]]>([
     ["lists an app's volumes on its master", 'node1', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
-    ["lists an app's volumes on its slave", 'node2', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
+    ["lists an app's volumes on its replica", 'node2', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
     [
       'lists per-node volumes on an additional node',
       'node3',
@@ -42,7 +42,7 @@ describe('volumesToPurge', () => {
       [{ app: 'shop', index: 1, volume: 'db' }],
     ],
     [
-      'skips per-node volumes on a slave that does not run the service',
+      'skips per-node volumes on a replica that does not run the service',
       'node4',
       [shop({ ...perNode, slave: 'node4' })],
       [],

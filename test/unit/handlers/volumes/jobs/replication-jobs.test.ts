@@ -51,7 +51,7 @@ describe('groupsToReplicate', () => {
       [],
     ],
     ['skips an app of another master', shop({ master: 'node3' }), []],
-    ['skips an app without a slave', shop({ slave: null }), []],
+    ['skips an app without a replica', shop({ slave: null }), []],
     ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, jobs) => {
     expect(groupsToReplicate('node1', viewWith(app))).toEqual(jobs);

@@ -32,8 +32,8 @@ describe('volumesToSnapshot', () => {
   it.each<[string, ViewedApp, unknown[]]>([
     ['lists the volumes of an app whose master is this node', shop(), [job]],
     ['uses an hourly interval by default', shop({ schedules: null }), [{ ...job, every: HOUR }]],
-    ['lists a volume of an app with a slave if it has a snapshot label', shop({ slave: 'node2' }), [job]],
-    ['skips a volume of an app with a slave by default', shop({ slave: 'node2', schedules: null }), []],
+    ['lists a volume of an app with a replica if it has a snapshot label', shop({ slave: 'node2' }), [job]],
+    ['skips a volume of an app with a replica by default', shop({ slave: 'node2', schedules: null }), []],
     ['skips a volume whose snapshots are off', shop({ schedules: [{ volume: 'db', snapshot: 'off' }] }), []],
     ['skips an app of another master', shop({ master: 'node3' }), []],
     [

@@ -45,12 +45,12 @@ describe('a replica', () => {
       /master of shop is node3, not node1/,
     ],
     [
-      'if the receiver is not the slave',
+      'if the receiver is not the replica',
       { ...record, slave: 'node3' },
       'refused',
-      /^The slave of shop is node3, so node2 does not accept its replicas\.$/,
+      /^The replica of shop is node3, so node2 does not accept its data\.$/,
     ],
-    ['if the app has no slave', { ...record, slave: null }, 'refused', /slave of shop is not set/],
+    ['if the app has no replica', { ...record, slave: null }, 'refused', /replica of shop is not set/],
     [
       'if the volume does not belong to the app',
       { ...record, volumes: ['x'] },
