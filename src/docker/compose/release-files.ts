@@ -1,6 +1,7 @@
 import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
+import { type ProjectModel, storedModelSchema } from '../../app/compose/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import {
   hasCode,
@@ -11,6 +12,7 @@ import {
   writeIfChanged,
 } from '../../lib/files.ts';
 import { COMPOSE_FILES } from '../../lib/input-rules.ts';
+import { readJson } from '../../lib/json.ts';
 import { serializeModel } from './model.ts';
 import { PINNED_FILE } from './pinned.ts';
 import { readReleaseModel } from './release-settings.ts';
@@ -180,16 +182,12 @@ export async function writePinnedModel(dir: string, project: string, config: unk
 }
 
 /**
- * Returns the model that `writePinnedModel` wrote. Returns undefined if the file is missing or was
- * edited and is no longer JSON.
+ * Returns the model that `writePinnedModel` wrote. Returns undefined if the file is missing, or was
+ * edited and is no longer a project in JSON.
  */
-export async function readPinnedModel(dir: string): Promise<unknown> {
-  const text = await readIfExists(path.join(dir, PINNED_FILE));
-  try {
-    return text && JSON.parse(text.replace(/^#.*\n/gm, ''));
-  } catch {
-    return undefined;
-  }
+export async function readPinnedModel(dir: string): Promise<ProjectModel | undefined> {
+  const text = (await readIfExists(path.join(dir, PINNED_FILE))) ?? '';
+  return readJson(text.replace(/^#.*\n/gm, ''), storedModelSchema);
 }
 
 /**
