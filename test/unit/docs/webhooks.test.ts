@@ -6,17 +6,17 @@ import { diffObservations } from '../../../src/handlers/events/detect/diff.ts';
 import { operationFinishedEvent } from '../../../src/handlers/events/detect/operations.ts';
 import { member, observation } from '../handlers/events/detect/observations.ts';
 
-const page = readFileSync(`${root}docs/guides/monitoring.md`, 'utf8');
+const page = readFileSync(`${root}docs/reference/events.md`, 'utf8');
 const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => JSON.parse(json));
 
-test('the monitoring guide lists each event kind with its description', () => {
+test('the events reference lists each event kind with its description', () => {
   const rows = [...page.matchAll(/^\| `([a-z]+\.[a-z]+)` +\| (.*?) +\| (.*?) +\|$/gm)].map(
     ([, kind, text]) => [kind, text],
   );
   expect(rows).toEqual(Object.entries(CLUSTER_EVENT_KINDS));
 });
 
-test('the monitoring guide lists the detail fields of each event kind', () => {
+test('the events reference lists the detail fields of each event kind', () => {
   const source = readFileSync(`${root}src/handlers/events/detect/cluster-event.ts`, 'utf8');
   const shapes = new Map(
     [...source.matchAll(/^type (\w+) = (?:(\w+) & )?\{(.*?)\};$/gms)].map(([, name, base, body]) => [
@@ -41,7 +41,7 @@ test('the monitoring guide lists the detail fields of each event kind', () => {
   }
 });
 
-test('the JSON examples in the monitoring guide match the events that are sent', () => {
+test('the JSON examples in the events reference match the events that are sent', () => {
   const lost = observation({
     at: 1772359200000,
     members: [member('node1'), member('node2'), member('node3', 'failed')],
