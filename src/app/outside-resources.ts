@@ -2,13 +2,8 @@ import { dirname, relative } from 'node:path';
 import { z } from 'zod';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import {
-  type ComposeConfig,
-  type ComposeService,
-  composeSchema,
-  isCacheVolume,
-  serviceReplicas,
-} from './definition/compose.ts';
+import type { ProjectModel, ProjectService } from './compose/model.ts';
+import { isCacheVolume, serviceReplicas } from './definition/compose.ts';
 import { findOutsideStorage, outsideStorageSchema } from './outside-storage.ts';
 import { unmountedDataDirectory } from './settings/data/known-images.ts';
 import { type SummaryPath, summaryOf } from './settings/summary.ts';
@@ -83,7 +78,7 @@ const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|tmp)(\/|$)/;
  * @param options.common the network that all apps share
  */
 export function findOutsideResources(
-  config: ComposeConfig,
+  config: ProjectModel,
   options: {
     volumes: readonly { full: string; replicated: boolean; labels?: Readonly<Record<string, string>> }[];
     shared: readonly string[];
@@ -139,7 +134,7 @@ export function findOutsideResources(
  * @param files the mounted paths that are regular files, such as settings, which are rarely written
  */
 export function writableReleaseWarnings(
-  { services }: ComposeConfig,
+  { services }: ProjectModel,
   { releaseDir, files }: { releaseDir: string | undefined; files: ReadonlySet<string> },
 ): Problem[] {
   if (releaseDir === undefined) return [];
@@ -165,10 +160,9 @@ export function writableReleaseWarnings(
   );
 }
 
-/** Returns the host paths that services mount, or an empty list if the configuration is invalid. */
-export function mountedPaths(config: unknown): string[] {
-  const { data } = composeSchema.safeParse(config);
-  const mounts = Object.values(data?.services ?? {}).flatMap(({ volumes }) => volumes ?? []);
+/** Returns the host paths that services mount. */
+export function mountedPaths({ services }: ProjectModel): string[] {
+  const mounts = Object.values(services).flatMap(({ volumes }) => volumes ?? []);
   return mounts.flatMap(({ type, source }) => (type === 'bind' && source ? [source] : []));
 }
 
@@ -186,11 +180,9 @@ type UnprotectedMount = Pick<SummaryPath, 'path' | 'protection' | 'volume'>;
  * is the data of all volumes and writable directories that are not replicated.
  * @param release undefined if the compose file has problems. Mounted files are then listed too.
  */
-export function unprotectedPathsOf(config: unknown, release: ReleaseStorage | undefined): SummaryPath[] {
-  const summary = summaryOf(config);
+export function unprotectedPathsOf(model: ProjectModel, release: ReleaseStorage | undefined): SummaryPath[] {
+  const summary = summaryOf(model);
   if (summary) return summary.paths.filter(({ unprotected }) => unprotected);
-  const { data: model } = composeSchema.safeParse(config);
-  if (model === undefined) return [];
   const running = Object.entries(model.services).filter(([, service]) => serviceReplicas(service) > 0);
   const found = running.flatMap(([name, service]) => {
     const mounts = service.volumes ?? [];
@@ -214,9 +206,9 @@ export function unprotectedPathsOf(config: unknown, release: ReleaseStorage | un
 
 /** @param at the mount as `SERVICE:/PATH` */
 function unprotectedMount(
-  { type, source }: NonNullable<ComposeService['volumes']>[number],
+  { type, source }: NonNullable<ProjectService['volumes']>[number],
   at: string,
-  { model, release }: { model: ComposeConfig; release: ReleaseStorage | undefined },
+  { model, release }: { model: ProjectModel; release: ReleaseStorage | undefined },
 ): UnprotectedMount | undefined {
   if (type === 'bind' && source) {
     const isInRelease = release?.warningDetails?.some(

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { type ComposeConfig, resemblesCoveyDriver } from './definition/compose.ts';
+import type { ProjectModel } from './compose/model.ts';
+import { resemblesCoveyDriver } from './definition/compose.ts';
 
 /** A volume that an app writes to, and whose data is in a place that other apps can name too. */
 export const outsideStorageSchema = z.looseObject({
@@ -15,13 +16,13 @@ export const outsideStorageSchema = z.looseObject({
 });
 export type OutsideStorage = z.output<typeof outsideStorageSchema>;
 
-type DeclaredVolume = NonNullable<NonNullable<ComposeConfig['volumes']>[string]>;
+type DeclaredVolume = NonNullable<NonNullable<ProjectModel['volumes']>[string]>;
 type DriverOptions = Readonly<Record<string, string>>;
 
 export const externalVolumeLocation = (name: string): string => `volume:${name}`;
 
 /** Returns the storage behind the volumes that a service can write to. */
-export function findOutsideStorage({ services, volumes }: ComposeConfig): OutsideStorage[] {
+export function findOutsideStorage({ services, volumes }: ProjectModel): OutsideStorage[] {
   const mounts = Object.values(services).flatMap((service) => service.volumes ?? []);
   return Object.entries(volumes ?? {}).flatMap(([key, volume]) => {
     const isWritten = mounts.some(

@@ -1,5 +1,6 @@
 import { chmod, chown, lstat, mkdir, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import type { ProjectModel } from '../app/compose/model.ts';
 import { mapModelStrings, unescapeText } from '../app/definition/model-text.ts';
 import {
   FILE_VOLUMES_TARGET,
@@ -33,7 +34,7 @@ export interface DataFile {
 }
 
 /** Returns the files that a pinned release stores in volumes of their own. */
-export function dataFilesOf(pinned: unknown): DataFile[] {
+export function dataFilesOf(pinned: ProjectModel | undefined): DataFile[] {
   const { paths } = appSummarySchema.parse(mapModelStrings(summaryOf(pinned) ?? {}, unescapeText));
   return paths.flatMap(({ path, seed, volume, mounts, file }) =>
     file && seed && volume
@@ -95,7 +96,7 @@ export async function withoutDataFileMounts(dir: string, paths: Iterable<string>
 }
 
 /** Returns the paths through which the release in `dir` mounts the files in its own volumes. */
-export function dataFileMountsOf(dir: string, model: unknown): string[] {
+export function dataFileMountsOf(dir: string, model: ProjectModel | undefined): string[] {
   return dataFilesOf(model).flatMap(({ key, file, format, isMounted }) =>
     (isMounted ? mountedSuffixesOf(format) : []).map((suffix) =>
       posix.join(dir, VOLUME_LINKS_DIRECTORY, key, posix.basename(file) + suffix),

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import type { ProjectModel, ProjectService } from '../app/compose/model.ts';
 
 /**
  * On a shared network, Docker resolves a service name to the containers of every app that has such
@@ -7,18 +7,7 @@ import { z } from 'zod';
  * not have, or that belong to services that it does not start, still resolve to other apps.
  */
 
-const attachment = z.looseObject({ aliases: z.array(z.string()).nullish() }).nullable();
-
-export const serviceNamesSchema = z.looseObject({
-  container_name: z.string().nullish(),
-  networks: z.record(z.string(), attachment).nullish(),
-  links: z.array(z.string()).nullish(),
-  external_links: z.array(z.string()).nullish(),
-  scale: z.number().nullish(),
-  deploy: z.looseObject({ replicas: z.number().nullish() }).nullish(),
-});
-type Service = z.output<typeof serviceNamesSchema>;
-type Services = Readonly<Record<string, Service>>;
+type Services = Readonly<Record<string, ProjectService>>;
 
 /**
  * Returns the suffix of a project's scoped names. A project without a hash, such as `shop` or `com`,
@@ -37,7 +26,11 @@ export const isScoped = (project: string, text: string) =>
   suffixesOf(project).some((suffix) => text.split(':', 1)[0]?.endsWith(suffix));
 
 /** Returns the names that a service has on every network, and its aliases on one network. */
-function namesOf(service: string, { container_name: container }: Service, aliases: readonly string[] = []) {
+function namesOf(
+  service: string,
+  { container_name: container }: ProjectService,
+  aliases: readonly string[] = [],
+) {
   return [...new Set([service, ...(container ? [container] : []), ...aliases])];
 }
 
@@ -45,11 +38,7 @@ function namesOf(service: string, { container_name: container }: Service, aliase
  * Adds the aliases and links by which the services resolve each other within their own app.
  * @param inactive the services whose profile is not enabled
  */
-export function withScopedNames<T extends Services>(
-  services: T,
-  project: string,
-  inactive: readonly string[],
-): T {
+export function withScopedNames(services: Services, project: string, inactive: readonly string[]): Services {
   const started = Object.entries(services).filter(
     ([name, { scale, deploy }]) => !inactive.includes(name) && (scale ?? deploy?.replicas) !== 0,
   );
@@ -77,25 +66,22 @@ export function withScopedNames<T extends Services>(
       },
     ];
   });
-  return Object.fromEntries(entries) as T;
+  return Object.fromEntries(entries);
 }
 
 /** Retains the links of running containers, because compose would otherwise recreate them. */
 export function withContainerLinks(
-  model: unknown,
+  model: ProjectModel,
   containers: readonly { service: string; links: readonly string[] }[],
-) {
-  const config = z
-    .looseObject({ name: z.string(), services: z.record(z.string(), serviceNamesSchema) })
-    .parse(model);
-  const services = Object.entries(config.services).map(([name, service]) => {
+): ProjectModel {
+  const services = Object.entries(model.services).map(([name, service]) => {
     const container = containers.find((each) => each.service === name);
     if (container === undefined || !service.external_links) return [name, service];
-    const isDeclared = (link: string) => !isScoped(config.name, link);
+    const isDeclared = (link: string) => !isScoped(`${model.name}`, link);
     const links = container.links.filter((link) => !isDeclared(link));
     return [name, { ...service, external_links: [...service.external_links.filter(isDeclared), ...links] }];
   });
-  return { ...config, services: Object.fromEntries(services) };
+  return { ...model, services: Object.fromEntries(services) };
 }
 
 /** Returns `SERVICE/NETWORK` for each attachment that is `{}` and not null. Compose prints both. */
@@ -111,11 +97,11 @@ export function emptyNetworkAttachments(services: Services): string[] {
  * Reverses `withScopedNames` for one service.
  * @param empty the result of `emptyNetworkAttachments` for the original model
  */
-export function withoutScopedNames<T extends Service>(
+export function withoutScopedNames(
   name: string,
-  service: T,
+  service: ProjectService,
   { project, empty }: { project: string; empty: readonly string[] },
-): T {
+): ProjectService {
   const { networks, external_links: external, ...rest } = service;
   const links = external?.filter((link) => !isScoped(project, link));
   const attachments = Object.entries(networks ?? {}).map(([network, each]) => {
@@ -129,8 +115,8 @@ export function withoutScopedNames<T extends Service>(
   return {
     ...rest,
     ...(networks && { networks: Object.fromEntries(attachments) }),
-    ...(links?.length && { external_links: links }),
-  } as T;
+    ...(links && links.length > 0 && { external_links: links }),
+  };
 }
 
 interface NamedContainer {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { z } from 'zod';
+import type { ProjectModel, SourceReference } from '../app/compose/model.ts';
 import {
   configContentsOf,
   isConfigSeed,
@@ -11,17 +11,14 @@ import {
 } from '../app/settings/data/config-volumes.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../app/settings/data/file-volumes.ts';
 import { configPathOf } from '../app/settings/data/mount-paths.ts';
-import { type ProjectModel, projectModelSchema } from '../app/settings/model.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { Compose } from './compose/compose.ts';
 import { readPinnedModel } from './compose/release-files.ts';
-import { secretOwnership, secretReference } from './compose/secret-files.ts';
+import { secretOwnership } from './compose/secret-files.ts';
 import { dataFilesOf } from './data-file-links.ts';
-
-type Reference = z.output<typeof secretReference>;
 
 /** The volume has an empty file for each content that covey has provided. Its name ends with the hash. */
 const PROVIDED_PREFIX = '.provided-';
@@ -33,11 +30,11 @@ const PROVIDED_PREFIX = '.provided-';
  */
 export async function updateStoredConfigs(
   dir: string,
-  loadConfig: () => Promise<unknown>,
+  loadConfig: () => Promise<ProjectModel>,
 ): Promise<Problem[]> {
   const stored = dataFilesOf(await readPinnedModel(dir)).filter(({ file }) => isConfigSeed(file));
   if (stored.length === 0) return [];
-  const model = projectModelSchema.parse(await loadConfig());
+  const model = await loadConfig();
   const warnings: Problem[] = [];
   for (const [key, content] of configContentsOf(model)) {
     const dataFile = stored.find(({ path }) => path === configPathOf(key));
@@ -63,13 +60,13 @@ export const updateConfigsOfRelease = (
   signal: AbortSignal,
 ): Promise<Problem[]> => updateStoredConfigs(folder, () => compose.config(folder, project, { signal }));
 
-const referenceTo = ({ services }: ProjectModel, key: string): Reference | undefined =>
+const referenceTo = ({ services }: ProjectModel, key: string): SourceReference | undefined =>
   Object.values(services)
-    .flatMap(({ configs }) => z.array(secretReference).parse(configs ?? []))
+    .flatMap(({ configs }) => configs ?? [])
     .find(({ source }) => source === key);
 
 /** Returns false if the content is new, and the file keeps an edit instead. */
-async function provideContent(file: string, content: Buffer, reference: Reference): Promise<boolean> {
+async function provideContent(file: string, content: Buffer, reference: SourceReference): Promise<boolean> {
   // The data may come from a snapshot in which a link or a pipe has taken the file's place.
   await using handle = await ifExists(
     open(file, constants.O_RDWR | constants.O_NOFOLLOW | constants.O_NONBLOCK),
@@ -99,7 +96,7 @@ async function hashOf(chunks: AsyncIterable<Buffer> | Iterable<Buffer>): Promise
 }
 
 /** Writes in place, because the mounts of the file would keep showing a replaced one. */
-async function overwrite(handle: FileHandle, content: Buffer, reference: Reference): Promise<void> {
+async function overwrite(handle: FileHandle, content: Buffer, reference: SourceReference): Promise<void> {
   const { uid, gid, mode } = secretOwnership(reference);
   // Without these, the file belongs to the service's user, who can write to it.
   if (reference.uid != null) await handle.chown(uid, gid);

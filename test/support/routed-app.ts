@@ -1,7 +1,7 @@
+import { parseProjectModel } from '../../src/app/compose/model.ts';
 import { validateRelease } from '../../src/app/definition/describe.ts';
 import { applySettings } from '../../src/app/settings/apply.ts';
 import { parseDomain } from '../../src/app/settings/domain.ts';
-import { projectModelSchema } from '../../src/app/settings/model.ts';
 import {
   type AppSettings,
   appSettingsSchema,
@@ -59,7 +59,7 @@ export function routeApp(
       ...context,
     },
   );
-  const model = projectModelSchema.parse(unescapeDollars(escaped));
+  const model = parseProjectModel(unescapeDollars(escaped));
   const source = { config: model, project, commit: 'c', driver: VOLUME_DRIVER, hasUpdateScript: false };
   return {
     escaped,

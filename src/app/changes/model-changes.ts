@@ -1,9 +1,8 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { subpathOf } from '../settings/data/mount-paths.ts';
-import type { ProjectModel, ProjectService } from '../settings/model.ts';
 
 /** The compose model of a release with settings, and the directory to which its paths refer. */
 export interface ReleaseModel {
@@ -16,9 +15,6 @@ export interface MountedPath {
   path: string;
   writable: boolean;
 }
-
-const references = z.array(z.looseObject({ source: z.string() })).nullish();
-const fileSources = z.record(z.string(), z.looseObject({ file: z.string().nullish() })).nullish();
 
 /** These keys only affect how the image is obtained, or whether the service runs at all. */
 const IGNORED_KEYS = ['build', 'pull_policy', 'profiles', 'develop', 'attach'];
@@ -43,10 +39,9 @@ function pathInRelease(path: unknown, dir: string): string | undefined {
 
 /** Returns the definitions of the secrets or configs that a service uses. */
 function usedSources(model: ProjectModel, service: ProjectService, section: 'secrets' | 'configs') {
-  const defined = fileSources.parse(model[section]) ?? {};
-  return (references.parse(service[section]) ?? []).map((reference) => ({
+  return (service[section] ?? []).map((reference) => ({
     reference,
-    definition: defined[reference.source],
+    definition: model[section]?.[reference.source],
   }));
 }
 
@@ -68,7 +63,7 @@ export function mountedPathsOf({ model, dir }: ReleaseModel, name: string): Moun
 
 /** Returns the path of the source from which a service is built, or undefined if there is none. */
 export const buildContextOf = ({ model, dir }: ReleaseModel, name: string): string | undefined =>
-  pathInRelease(Object(model.services[name]?.build).context, dir);
+  pathInRelease(model.services[name]?.build?.context, dir);
 
 /** Returns the key of the proxies' network, if covey could have connected the service to it. */
 function proxyNetworkKeyOf(model: ProjectModel, { networks }: ProjectService): string | undefined {
@@ -154,11 +149,13 @@ export function findChangedNetwork({ model: next }: ReleaseModel, { model: runni
   });
 }
 
-const dependencySchema = z.object({ condition: z.string().optional(), restart: z.boolean().optional() });
-
 /** Returns the entries of a service's `depends_on`. */
 export const dependencyEntriesOf = ({ depends_on: all }: ProjectService) =>
-  Object.entries(all ?? {}).map(([service, entry]) => ({ service, ...dependencySchema.parse(entry ?? {}) }));
+  Object.entries(all ?? {}).map(([service, entry]) => ({
+    service,
+    condition: entry?.condition,
+    restart: entry?.restart,
+  }));
 
 /** Returns the services whose namespaces or mounts a service uses. It refers to their containers. */
 export function attachedServicesOf(service: ProjectService): string[] {

@@ -52,11 +52,12 @@ const buildSchema = z.looseObject({
 });
 
 const deploySchema = z.looseObject({
+  labels,
   replicas: z.number().nullish(),
   resources: z
     .looseObject({
       limits: z.looseObject({ cpus: amount, memory: amount, pids: amount }).nullish(),
-      reservations: z.looseObject({ memory: amount }).nullish(),
+      reservations: z.looseObject({ devices: listOf(z.unknown()), memory: amount }).nullish(),
     })
     .nullish(),
   restart_policy: z.looseObject({ condition: text, max_attempts: amount }).nullish(),
@@ -102,7 +103,7 @@ const serviceSchema = z.looseObject({
   hostname: text,
   image: text,
   ipc: text,
-  labels,
+  labels: mapOf(scalar),
   links: texts,
   mac_address: text,
   mem_limit: amount,
@@ -128,10 +129,15 @@ const serviceSchema = z.looseObject({
   working_dir: text,
 });
 
-const resourceShape = { driver: text, driver_opts: mapOf(z.unknown()), external: flag, labels, name: text };
+const volumeSchema = z.looseObject({
+  driver: text,
+  driver_opts: mapOf(z.unknown()),
+  external: flag,
+  labels,
+  name: text,
+});
 
-const networkSchema = z.looseObject({
-  ...resourceShape,
+const networkSchema = volumeSchema.extend({
   enable_ipv6: flag,
   ipam: z.looseObject({ config: listOf(z.record(z.string(), z.unknown())) }).nullish(),
 });
@@ -155,7 +161,7 @@ export const projectModelSchema = z.looseObject({
   networks: mapOf(networkSchema.nullable()),
   secrets: mapOf(fileSourceSchema.nullable()),
   services: z.record(z.string(), serviceSchema),
-  volumes: mapOf(z.looseObject(resourceShape).nullable()),
+  volumes: mapOf(volumeSchema.nullable()),
 });
 
 /** As in a compose file, `$` in a value is written `$$`, unless a function documents otherwise. */
@@ -165,15 +171,22 @@ export type ProjectBuild = z.output<typeof buildSchema>;
 export type ProjectMount = z.output<typeof mountSchema>;
 export type ProjectPort = z.output<typeof portSchema>;
 export type ProjectNetwork = z.output<typeof networkSchema>;
+export type ProjectVolume = z.output<typeof volumeSchema>;
+export type FileSource = z.output<typeof fileSourceSchema>;
 export type SourceReference = z.output<typeof sourceReferenceSchema>;
 
+/** Compose always prints `services`. Without the key, a project has none. */
+const withServices = (value: unknown): unknown =>
+  isJsonObject(value) && value.services === undefined ? { ...value, services: {} } : value;
+
 /**
- * Validates what Compose has printed, and returns the same object: no key is added, removed or moved.
+ * Validates what Compose has printed, and returns it as it is: with all its keys, in their order.
  * @throws CoveyError `invalid` if a key that covey reads has another type
  */
 export function parseProjectModel(printed: unknown): ProjectModel {
-  const { error } = projectModelSchema.safeParse(printed);
-  if (error === undefined) return printed as ProjectModel;
+  const model = withServices(printed);
+  const { error } = projectModelSchema.safeParse(model);
+  if (error === undefined) return model as ProjectModel;
   const problems = error.issues.map(
     ({ path, message }) => `the compose file has an invalid value at ${path.join('.')}: ${message}`,
   );
@@ -186,13 +199,20 @@ export function parseProjectModel(printed: unknown): ProjectModel {
  * A model that covey has stored. Only its outline is checked: it was validated before it was written,
  * and a key that a later version starts to read must not keep an installed release from starting.
  */
-export const storedModelSchema = z.custom<ProjectModel>(
-  (stored) =>
-    isJsonObject(stored) &&
-    isJsonObject(stored.services) &&
-    Object.values(stored.services).every(isJsonObject),
+export const storedModelSchema = z.preprocess(
+  withServices,
+  z.custom<ProjectModel>(
+    (stored) =>
+      isJsonObject(stored) &&
+      isJsonObject(stored.services) &&
+      Object.values(stored.services).every(isJsonObject),
+  ),
 );
 
 /** Returns the `extra_hosts` of a service or a build, each as `HOST=ADDRESS` or `HOST:ADDRESS`. */
 export const extraHostsOf = ({ extra_hosts: hosts }: Pick<ProjectService, 'extra_hosts'>): string[] =>
   Array.isArray(hosts) ? hosts : Object.entries(hosts ?? {}).map((pair) => pair.join('='));
+
+/** Returns the labels of a service as the strings that Docker stores. */
+export const serviceLabelsOf = ({ labels: all }: ProjectService): Record<string, string> =>
+  Object.fromEntries(Object.entries(all ?? {}).map(([name, value]) => [name, String(value)]));

@@ -1,15 +1,10 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import type { ReleaseVolume } from '../release.ts';
 import { type CoveyExtension, declaredSettingKeys } from '../settings/extension.ts';
-import {
-  type ComposeConfig,
-  type ComposeService,
-  joinsNetwork,
-  resemblesCoveyDriver,
-  serviceReplicas,
-} from './compose.ts';
+import { joinsNetwork, resemblesCoveyDriver, serviceReplicas } from './compose.ts';
 import { isProxyPort, type PublishedPort } from './host-needs.ts';
 import { hostSitePortsOf } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
@@ -19,11 +14,11 @@ import { upstreamsOf } from './sites.ts';
 export const isDockerSocket = (path: string | null | undefined): boolean =>
   /\/docker\.sock$/.test(path ?? '');
 
-const runningServices = ({ services }: ComposeConfig): [string, ComposeService][] =>
+const runningServices = ({ services }: ProjectModel): [string, ProjectService][] =>
   Object.entries(services).filter(([, service]) => serviceReplicas(service) > 0);
 
 /** Warns about services that have access to the node itself. */
-export function nodeAccessWarnings(config: ComposeConfig): Problem[] {
+export function nodeAccessWarnings(config: ProjectModel): Problem[] {
   return runningServices(config).flatMap(([name, service]) => {
     const socket = createWarning('docker-socket', {
       subject: name,
@@ -53,7 +48,7 @@ export function nodeAccessWarnings(config: ComposeConfig): Problem[] {
 }
 
 /** Warns about a service that left its default network for the proxies' and lost its dependencies. */
-export function cutOffDependencyWarnings(config: ComposeConfig): Problem[] {
+export function cutOffDependencyWarnings(config: ProjectModel): Problem[] {
   return runningServices(config).flatMap(([name, service]) => {
     const networks = Object.keys(service.networks ?? {});
     if (networks.length !== 1 || !joinsNetwork(config, service, CLUSTER_NETWORK)) return [];
@@ -72,7 +67,7 @@ export function cutOffDependencyWarnings(config: ComposeConfig): Problem[] {
 
 /** Warns about services to which a CADDYFILE sends requests, although Caddy cannot reach them. */
 export function unreachableUpstreamWarnings(
-  config: ComposeConfig,
+  config: ProjectModel,
   { caddyfile, containers }: { caddyfile: string; containers: Readonly<Record<string, string>> },
 ): Problem[] {
   return runningServices(config).flatMap(([name, service]) => {

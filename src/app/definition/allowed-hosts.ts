@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { refineWith } from './refine.ts';
 
 /** An external host that a rehearsal or an offline preview may connect to. */
@@ -37,17 +38,17 @@ export const rehearsalExtension = z.strictObject({
     .describe('The external hosts that a rehearsal may connect to, each as HOST or HOST:PORT.'),
 });
 
-const modelSchema = z.object({ 'x-covey': z.object({ rehearsal: rehearsalExtension }) });
+const extensionSchema = z.object({ rehearsal: rehearsalExtension });
 
 /**
  * Returns the hosts that a compose model allows, as it spells them. The list is empty if the setting
  * is invalid, which `describeRelease` reports.
  */
-export const allowedHostEntriesOf = (model: unknown): string[] =>
-  modelSchema.safeParse(model).data?.['x-covey'].rehearsal['allow-hosts'] ?? [];
+export const allowedHostEntriesOf = (model: ProjectModel): string[] =>
+  extensionSchema.safeParse(model['x-covey']).data?.rehearsal['allow-hosts'] ?? [];
 
 /** Returns each host that a compose model allows, with all its ports. */
-export function allowedHostsOf(model: unknown): AllowedHost[] {
+export function allowedHostsOf(model: ProjectModel): AllowedHost[] {
   const byHost = Map.groupBy(allowedHostEntriesOf(model).map(parseEntry), ({ host }) => host);
   return [...byHost].map(([host, entries]) => ({
     host,

@@ -4,7 +4,8 @@ import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { isHaproxyIdentifier } from '../../render/haproxy/line.ts';
 import type { ServiceHaproxy } from '../../render/haproxy/sections.ts';
-import { type ComposeConfig, type ComposeService, containerName } from './compose.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
+import { containerName } from './compose.ts';
 import { routesOf } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
 
@@ -144,7 +145,7 @@ interface BalanceContext {
 
 /** Returns the services that request several nodes, or one line for each problem. */
 export function parseBalanceSpec(
-  config: ComposeConfig,
+  config: ProjectModel,
   context: BalanceContext,
 ): { balanced: BalanceSpec | null; problems: string[] } {
   const labelled = Object.entries(config.services).flatMap(([name, { labels }]) => {
@@ -182,7 +183,7 @@ export function parseBalanceSpec(
 }
 
 /** Returns the services that have the quorum label, and the problems with that label. */
-function findQuorumServices({ services }: ComposeConfig, balancedServices: readonly string[]) {
+function findQuorumServices({ services }: ProjectModel, balancedServices: readonly string[]) {
   const deciding: string[] = [];
   const problems: string[] = [];
   for (const [name, { labels }] of Object.entries(services)) {
@@ -200,17 +201,17 @@ function findQuorumServices({ services }: ComposeConfig, balancedServices: reado
 }
 
 /** Whether a service runs on several nodes and has no site, so that clients reach it by port. */
-export const isReachedByPort = (config: ComposeConfig, name: string): boolean =>
+export const isReachedByPort = (config: ProjectModel, name: string): boolean =>
   config.services[name]?.labels?.[NODES_LABEL] != null && routesOf(config, name, 'CADDYFILE').length === 0;
 
-const mountedBy = (service: ComposeService, volumes: readonly Volume[]): Volume[] =>
+const mountedBy = (service: ProjectService, volumes: readonly Volume[]): Volume[] =>
   volumes.filter(({ short }) => service.volumes?.some(({ source }) => source === short));
 
 /**
  * Whether each node has its own volume of this name. That is the case if its label turns
  * replication off and a multi-node service mounts it.
  */
-export function isPerNodeVolume({ services, volumes }: ComposeConfig, short: string): boolean {
+export function isPerNodeVolume({ services, volumes }: ProjectModel, short: string): boolean {
   if (volumes?.[short]?.labels?.[REPLICATE_LABEL]?.trim().toLowerCase() !== 'off') return false;
   return Object.values(services).some(
     (service) =>
@@ -230,7 +231,7 @@ function parseNodesLabel(label: string): string[] | string {
 function serviceFaults(
   name: string,
   all: readonly string[],
-  config: ComposeConfig,
+  config: ProjectModel,
   { project, sites, ports, volumes }: BalanceContext,
 ): string[] {
   const service = config.services[name] ?? {};
@@ -265,7 +266,7 @@ function serviceFaults(
  * service on all nodes, so these ports must be open on the nodes themselves.
  */
 function unpublishedPortFaults(
-  { network_mode: mode, ports }: ComposeService,
+  { network_mode: mode, ports }: ProjectService,
   part: ServiceHaproxy,
 ): string[] {
   if (mode === 'host') return [];

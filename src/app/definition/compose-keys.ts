@@ -1,5 +1,6 @@
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { ProjectModel } from '../compose/model.ts';
 
 /**
  * The keys of the Compose specification: which of them the nodes honour, and which they refuse.
@@ -97,7 +98,7 @@ interface Match {
 const entriesOf = (value: unknown) => (typeof value === 'object' ? Object.entries(value ?? {}) : []);
 
 /** Returns the values at a path such as `services.*.build`. */
-function select(config: unknown, path: string): Match[] {
+function select(config: ProjectModel, path: string): Match[] {
   const parts = path === '' ? [] : path.split('.');
   return parts.reduce<Match[]>(
     (matches, part, depth) =>
@@ -119,7 +120,7 @@ const nameOf = ({ owner, keys }: Match, ...more: string[]) => `${owner}\`${[...k
 const isSet = (value: unknown) => (typeof value === 'object' ? entriesOf(value).length > 0 : Boolean(value));
 
 /** Returns one problem for each key of the model that the nodes would not honour. */
-export function keyProblems(config: unknown): string[] {
+export function keyProblems(config: ProjectModel): string[] {
   const unknown = Object.entries(ACCEPTED).flatMap(([path, keys]) => {
     const accepted = keys.split(/\s+/);
     return select(config, path).flatMap((match) =>
@@ -146,7 +147,7 @@ export function keyProblems(config: unknown): string[] {
 }
 
 /** Returns one warning for each service with keys that `docker compose up` ignores. */
-export function swarmKeyWarnings(config: unknown): Problem[] {
+export function swarmKeyWarnings(config: ProjectModel): Problem[] {
   return select(config, 'services.*.deploy').flatMap(({ owner, value: deploy }) => {
     const keys = entriesOf(deploy)
       .filter(([key, value]) => SWARM_KEYS.includes(key) && isSet(value) && value !== 'replicated')
@@ -163,7 +164,7 @@ export function swarmKeyWarnings(config: unknown): Problem[] {
 }
 
 /** Returns the keys that need a recent engine. `api` is the minor version: 45 means API 1.45. */
-export function engineRequirements(config: unknown): { api: number; message: string }[] {
+export function engineRequirements(config: ProjectModel): { api: number; message: string }[] {
   return ENGINE_KEYS.flatMap(({ path, engine, api, applies = isSet }) => {
     const names = select(config, path)
       .filter(({ value }) => applies(value))

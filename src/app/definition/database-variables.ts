@@ -2,11 +2,9 @@
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { CLASSIC_DIRECTORY, POSTGRES_HOME } from '../databases/locations.ts';
 import type { AppSummary } from '../settings/summary.ts';
-import { type ComposeConfig, composeSchema } from './compose.ts';
-
-type Service = ComposeConfig['services'][string];
 
 export const INITIAL_DATABASE_VARIABLE =
   /^(?:POSTGRES_(?:DB|USER|PASSWORD)|(?:MYSQL|MARIADB)_(?:DATABASE|USER|PASSWORD|ROOT_PASSWORD)|MONGO_INITDB_ROOT_(?:USERNAME|PASSWORD))$/;
@@ -14,7 +12,7 @@ export const INITIAL_DATABASE_VARIABLE =
 const SERVER_IMAGE = /postgres|postgis|pgvector|timescale|mysql|mariadb|percona|mongo/;
 const SERVER_DIRECTORY = /^\/(var\/lib\/(postgresql|mysql)|data\/db)(\/|$)/;
 
-const looksLikeServer = ({ image, volumes }: Service): boolean =>
+const looksLikeServer = ({ image, volumes }: ProjectService): boolean =>
   SERVER_IMAGE.test(image?.replace(/:[^/]*$/, '') ?? '') ||
   (volumes ?? []).some(({ target }) => SERVER_DIRECTORY.test(target ?? ''));
 
@@ -24,11 +22,11 @@ const looksLikeServer = ({ image, volumes }: Service): boolean =>
  * @param running.before the model of the running release, or undefined if it is unknown
  */
 export function changedDatabaseWarnings(
-  { services }: ComposeConfig,
+  { services }: ProjectModel,
   { databaseVariables }: AppSummary,
-  running: { before?: unknown; redactBefore?: ((text: string) => string) | undefined },
+  running: { before?: ProjectModel | undefined; redactBefore?: ((text: string) => string) | undefined },
 ): Problem[] {
-  const earlierServices = composeSchema.safeParse(running.before).data?.services ?? {};
+  const earlierServices = running.before?.services ?? {};
   const servers = Object.values(services).filter(looksLikeServer);
   return Object.entries(services).flatMap(([service, next]) => {
     const earlier = earlierServices[service];
@@ -68,7 +66,7 @@ function changedValuesWarning(service: string, names: readonly string[], flags: 
 }
 
 /** Whether `PGDATA` moves away from the data of a conversion. See `linkedLocationOf`. */
-const leavesVersionedDirectory = ({ environment, volumes }: Service, next: Service): boolean =>
+const leavesVersionedDirectory = ({ environment, volumes }: ProjectService, next: ProjectService): boolean =>
   !environment?.PGDATA &&
   next.environment?.PGDATA === CLASSIC_DIRECTORY &&
   [CLASSIC_DIRECTORY, POSTGRES_HOME].every((path) => volumes?.some(({ target }) => target === path));

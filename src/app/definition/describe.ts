@@ -14,6 +14,7 @@ import { printCaddyfile } from '../../render/caddyfile/printer.ts';
 import { renderHaproxyApp } from '../../render/haproxy/config.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import { type HaproxyDefinition, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { newDifferenceWarnings } from '../settings/differences.ts';
@@ -22,7 +23,7 @@ import { summaryOf } from '../settings/summary.ts';
 import { parseBackupSettings } from './backup.ts';
 import { isPerNodeVolume, parseBalanceSpec } from './balanced.ts';
 import { parseCheckUrls } from './checks.ts';
-import { type ComposeConfig, composeSchema, containerName, serviceReplicas, volumeName } from './compose.ts';
+import { containerName, serviceReplicas, volumeName } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
 import { parseCronJobs } from './cron.ts';
 import { changedDatabaseWarnings } from './database-variables.ts';
@@ -46,12 +47,12 @@ export const noLongerAllowedWarning = (fault: string): Problem =>
   });
 
 export interface ReleaseSource {
-  /** The parsed output of `docker compose config --format json`. */
-  config: unknown;
+  /** The release's model, with the values that containers get. */
+  config: ProjectModel;
   project: string;
   commit: string;
   /** The same for the release that runs on the node. Absent if none runs or it was not read. */
-  before?: unknown;
+  before?: ProjectModel | undefined;
   /** Removes the values of that release's variables from a text. If absent, no warning quotes its model. */
   redactBefore?: ((text: string) => string) | undefined;
   /** The checkout directory. If absent, no mounted path is treated as part of the release. */
@@ -87,16 +88,7 @@ export function describeRelease(source: ReleaseSource): Release {
 
 /** Returns the release, or else its problems. The warnings are returned in both cases. */
 export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
-  const parsed = composeSchema.safeParse(source.config);
-  if (!parsed.success) {
-    const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-    return {
-      problems: issues.map((issue) => `the compose file has an invalid value at ${issue}`),
-      warnings: [],
-    };
-  }
-  const config = parsed.data;
-  const { project, driver, isOld, nodes, releaseDir, before, files = new Set() } = source;
+  const { config, project, driver, isOld, nodes, releaseDir, before, files = new Set() } = source;
   const services = Object.keys(config.services);
   const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const containers = Object.fromEntries(
@@ -105,7 +97,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const problems: string[] = [];
   /** Faults that would reject a new commit, but are tolerated in a release that has run. */
   const tolerated: string[] = [];
-  (isOld ? tolerated : problems).push(...keyProblems(source.config));
+  (isOld ? tolerated : problems).push(...keyProblems(config));
   const routes = readProxyRoutes({ config, containers, nodes, isOld });
   const { caddyfile, haproxy, sites, ports } = routes;
   problems.push(...routes.problems);
@@ -134,7 +126,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     common: CLUSTER_NETWORK,
   };
   const { outside, problems: sharingProblems } = findOutsideResources(config, outsideOptions);
-  const summary = summaryOf(source.config);
+  const summary = summaryOf(config);
   const hasRoutes = caddyfile !== '' || Object.keys(haproxy).length > 0 || routes.problems.length > 0;
   const warnings = [
     ...tolerated.map(noLongerAllowedWarning),
@@ -152,7 +144,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
       releaseDir,
       files,
     }),
-    ...swarmKeyWarnings(source.config),
+    ...swarmKeyWarnings(config),
     ...(summary && !isOld ? changedDatabaseWarnings(config, summary, source) : []),
     ...(summary && !isOld ? newDifferenceWarnings(summary, summaryOf(before)) : []),
   ];
@@ -160,7 +152,6 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const balancing = parseBalanceSpec(config, { project, sites, ports, volumes });
   const startFirst = findStartFirstSwap(config, {
     releaseDir,
-    now: source.config,
     before,
     marked: summary?.startFirst,
   });
@@ -190,7 +181,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     ...(startFirst.swap && { swap: startFirst.swap }),
     ...(balancing.balanced && { balanced: balancing.balanced }),
     built: Object.keys(config.services).filter((name) => config.services[name]?.build),
-    unchanged: unchangedServices(config, source.config, before),
+    unchanged: unchangedServices(config, before),
     host,
     ...(variables.length > 0 && { variables }),
     ...warningFields(warnings),
@@ -202,7 +193,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
 }
 
 /** Returns the environment variables that are declared without a value (`NAME:`). */
-function variablesOf({ services }: ComposeConfig): NonNullable<Release['variables']> {
+function variablesOf({ services }: ProjectModel): NonNullable<Release['variables']> {
   const unset = Object.entries(services).flatMap(([service, { environment }]) =>
     Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [{ name, service }] : [])),
   );
@@ -210,7 +201,7 @@ function variablesOf({ services }: ComposeConfig): NonNullable<Release['variable
   return [...byName].map(([name, all]) => ({ name, services: all.map(({ service }) => service) }));
 }
 
-function volumesOf(config: ComposeConfig, source: ReleaseSource): ReleaseVolume[] {
+function volumesOf(config: ProjectModel, source: ReleaseSource): ReleaseVolume[] {
   return Object.entries(config.volumes ?? {}).flatMap(([short, volume]) => {
     if (volume?.external) return []; // not owned by the app
     const driver = volume?.driver ?? 'local';
@@ -284,11 +275,9 @@ export function appPorts(release: Pick<Release, 'haproxy'>): AppPort[] {
  * Converts each service's CADDYFILE to Caddy 2 syntax, leaving `$CONTAINER` unchanged. Skips those
  * that cannot be parsed.
  */
-export function caddyfilesInV2(config: unknown): { service: string; caddyfile: string }[] {
-  const parsed = composeSchema.safeParse(config);
-  if (!parsed.success) return [];
-  return Object.keys(parsed.data.services).flatMap((service) =>
-    routesOf(parsed.data, service, 'CADDYFILE').flatMap((text) => {
+export function caddyfilesInV2(config: ProjectModel): { service: string; caddyfile: string }[] {
+  return Object.keys(config.services).flatMap((service) =>
+    routesOf(config, service, 'CADDYFILE').flatMap((text) => {
       // `validateRelease` reports a parse error.
       const caddyfile = unlessInvalid(() => printCaddyfile(readCaddyfile(text)));
       return caddyfile === undefined ? [] : [{ service, caddyfile }];

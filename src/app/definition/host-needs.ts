@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
-import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
+import { serviceReplicas } from './compose.ts';
 import { hostSitePortsOf } from './service-routes.ts';
 
 /**
@@ -71,11 +72,11 @@ export function outsideResourcesIn({ external, containers = [] }: HostNeeds): Ou
 }
 
 /** Returns the outside resources of some services of a compose model. */
-export const outsideResourcesOf = (config: ComposeConfig, services: readonly string[]): OutsideResource[] =>
+export const outsideResourcesOf = (config: ProjectModel, services: readonly string[]): OutsideResource[] =>
   outsideResourcesIn(hostNeedsForServices(services, hostNeedsOf(config, '', CLUSTER_NETWORK)));
 
 /** Returns the containers that a service links to, or whose namespaces or volumes it uses. */
-function containersUsedBy(service: ComposeService): string[] {
+function containersUsedBy(service: ProjectService): string[] {
   const references = [service.network_mode, service.pid, service.ipc, ...(service.volumes_from ?? [])];
   return [
     ...references.flatMap((reference) => /^container:([^:]+)/.exec(reference ?? '')?.[1] ?? []),
@@ -84,7 +85,7 @@ function containersUsedBy(service: ComposeService): string[] {
 }
 
 /** @param clusterNetwork the network that all apps share, which exists on every node */
-export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwork: string): HostNeeds {
+export function hostNeedsOf(config: ProjectModel, project: string, clusterNetwork: string): HostNeeds {
   const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const used = new Set(running.flatMap(([, service]) => Object.keys(service.networks ?? {})));
   const networks = [...used].map((short) => {
@@ -98,7 +99,7 @@ export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwo
     return [{ name: volume.name ?? short, services: mounting.map(([name]) => name) }];
   });
   const secrets = Object.entries(config.secrets ?? {}).flatMap(([short, secret]) => {
-    if (!secret.external) return [];
+    if (!secret?.external) return [];
     const users = running.filter(([, service]) => service.secrets?.some(({ source }) => source === short));
     return users.length === 0 ? [] : [{ name: secret.name ?? short, services: users.map(([name]) => name) }];
   });
@@ -206,7 +207,7 @@ const WILDCARD_ADDRESSES = ['0.0.0.0', '::'];
  * Returns the published ports of each container. Ports that Docker chooses are omitted, because
  * they are always free. On the host network, they are the ports that domains lead to.
  */
-export function portsOf(config: ComposeConfig): PublishedPort[] {
+export function portsOf(config: ProjectModel): PublishedPort[] {
   return Object.entries(config.services).flatMap(([service, definition]) => {
     if (['host', 'none'].includes(definition.network_mode ?? ''))
       return hostSitePortsOf(config, service).map((port) => ({
@@ -234,7 +235,7 @@ export function portsOf(config: ComposeConfig): PublishedPort[] {
 /** Returns the single ports in `expose` and the targets in `ports`, if the service is on the host network. */
 function hostNetworkPortsOf(
   service: string,
-  { network_mode: mode, ports, expose }: ComposeService,
+  { network_mode: mode, ports, expose }: ProjectService,
 ): PublishedPort[] {
   if (mode !== 'host') return [];
   const declared = [

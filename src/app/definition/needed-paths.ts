@@ -1,17 +1,18 @@
 import { posix } from 'node:path';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { isSystemPath, isTimeZoneFile } from '../settings/data/classify.ts';
-import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
+import { serviceReplicas } from './compose.ts';
 import type { HostNeeds } from './host-needs.ts';
 
 type NeededPath = NonNullable<HostNeeds['paths']>[number];
-type Mount = NonNullable<ComposeService['volumes']>[number];
+type Mount = NonNullable<ProjectService['volumes']>[number];
 
 /**
  * Returns the paths outside the release that the app's node must provide. System paths that Docker
  * creates are omitted, because apps mount them whether or not a distribution has them.
  */
 export function neededPathsOf(
-  config: ComposeConfig,
+  config: ProjectModel,
   { project, releaseDir }: { project: string; releaseDir: string | undefined },
 ): NeededPath[] {
   const services = Object.values(config.services).filter((service) => serviceReplicas(service) > 0);
@@ -33,7 +34,7 @@ export function neededPathsOf(
   }));
 }
 
-function pathsOfMount({ type, source, bind }: Mount, config: ComposeConfig) {
+function pathsOfMount({ type, source, bind }: Mount, config: ProjectModel) {
   if (!source) return [];
   if (type === 'volume') {
     const { o: options, device } = config.volumes?.[source]?.driver_opts ?? {};

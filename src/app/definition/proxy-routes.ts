@@ -14,10 +14,12 @@ import {
   parseHaproxy,
 } from '../../render/haproxy/definition.ts';
 import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { withOwnContainers } from '../replace-upstreams.ts';
 import { isReachedByPort } from './balanced.ts';
-import { type ComposeConfig, composeSchema, containerNameFault, joinsNetwork } from './compose.ts';
+import { containerNameFault, joinsNetwork } from './compose.ts';
 import {
+  generatedRoutesOf,
   hostSitePortsOf,
   ROUTES_KEY,
   type RouteVariable,
@@ -29,7 +31,7 @@ import { upstreamsOf } from './sites.ts';
 const CONTAINER = '$CONTAINER';
 
 interface RouteInput {
-  config: ComposeConfig;
+  config: ProjectModel;
   /** Service -> container, for the services that have one. */
   containers: Readonly<Record<string, string>>;
   /** The addresses of the cluster's nodes. */
@@ -80,9 +82,7 @@ export function readProxyRoutes(input: RouteInput): ReleaseRoutes {
 }
 
 /** Returns the problems of a compose model's CADDYFILEs on nodes that run covey's own Caddy. */
-export function missingCaddyModulesOf(config: unknown): string[] {
-  const { data: model } = composeSchema.safeParse(config);
-  if (model === undefined) return []; // `validateRelease` reports an invalid model
+export function missingCaddyModulesOf(model: ProjectModel): string[] {
   return Object.keys(model.services).flatMap((name) =>
     routesOf(model, name, 'CADDYFILE')
       .flatMap(caddyfileMissingModules)
@@ -159,7 +159,7 @@ function bindContainer(caddyfile: string, name: string, input: RouteInput): stri
   if (!caddyfile.includes(CONTAINER)) return caddyfile;
   const { config, containers } = input;
   // Only the ports of generated sites have been checked against the node's own.
-  const isGenerated = caddyfile === config[ROUTES_KEY]?.[name]?.CADDYFILE;
+  const isGenerated = caddyfile === generatedRoutesOf(config)[name]?.CADDYFILE;
   if (
     isGenerated &&
     config.services[name]?.network_mode === 'host' &&

@@ -1,6 +1,7 @@
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import {
   type OutsideResources,
   unreplicatedDataWarnings,
@@ -17,12 +18,11 @@ import {
   unroutedAppWarnings,
   unusedSettingWarnings,
 } from './advice.ts';
-import type { ComposeConfig } from './compose.ts';
 import type { PublishedPort } from './host-needs.ts';
 
 /** The facts about a release that its warnings depend on. */
 interface ReleaseFacts {
-  config: ComposeConfig;
+  config: ProjectModel;
   summary: AppSummary | undefined;
   extension: CoveyExtension;
   containers: Readonly<Record<string, string>>;

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { ProjectModel } from '../compose/model.ts';
 
 /** The key under which `applySettings` stores the routes of an app's services in its model. */
 export const ROUTES_KEY = 'x-covey-routes';
@@ -21,38 +22,34 @@ const serviceRoutesSchema = z.object({
 export type ServiceRoutes = z.output<typeof serviceRoutesSchema>;
 
 /** By service. Compose prints null for an empty mapping. */
-export const modelRoutesSchema = z.record(z.string(), serviceRoutesSchema).nullish();
+const modelRoutesSchema = z.record(z.string(), serviceRoutesSchema).nullish();
 
-/** The parts of a compose model that define routes. */
-interface RoutedModel {
-  services: Readonly<
-    Record<string, { environment?: Readonly<Record<string, string | null>> | null | undefined }>
-  >;
-  [ROUTES_KEY]?: z.output<typeof modelRoutesSchema>;
-}
+/** Returns the routes that `applySettings` has stored in a model, by service. */
+export const generatedRoutesOf = (model: ProjectModel): Record<string, ServiceRoutes> =>
+  modelRoutesSchema.safeParse(model[ROUTES_KEY]).data ?? {};
 
 /** Returns the value of a service's variable, or undefined if it is empty or not meant for covey. */
 export function writtenRoutesOf(
-  model: RoutedModel,
+  model: ProjectModel,
   service: string,
   variable: RouteVariable,
 ): string | undefined {
   const text = model.services[service]?.environment?.[variable];
-  return text?.trim() && !model[ROUTES_KEY]?.[service]?.ignored?.includes(variable) ? text : undefined;
+  return text?.trim() && !generatedRoutesOf(model)[service]?.ignored?.includes(variable) ? text : undefined;
 }
 
 /** Returns a service's routes of one kind: first the hand-written ones, then the generated ones. */
-export function routesOf(model: RoutedModel, service: string, variable: RouteVariable): string[] {
-  const texts = [writtenRoutesOf(model, service, variable), model[ROUTES_KEY]?.[service]?.[variable]];
+export function routesOf(model: ProjectModel, service: string, variable: RouteVariable): string[] {
+  const texts = [writtenRoutesOf(model, service, variable), generatedRoutesOf(model)[service]?.[variable]];
   return texts.filter((text) => text !== undefined);
 }
 
 /** Maps each `container_name` that became an alias to its service. */
-export function servicesByAlias(model: RoutedModel): Map<string, string> {
-  const routes = Object.entries(model[ROUTES_KEY] ?? {});
+export function servicesByAlias(model: ProjectModel): Map<string, string> {
+  const routes = Object.entries(generatedRoutesOf(model));
   return new Map(routes.flatMap(([service, { alias }]) => (alias === undefined ? [] : [[alias, service]])));
 }
 
 /** Returns the ports of the node on which a service with the host network serves domains. */
-export const hostSitePortsOf = (model: RoutedModel, service: string): number[] =>
-  model[ROUTES_KEY]?.[service]?.hostPorts ?? [];
+export const hostSitePortsOf = (model: ProjectModel, service: string): number[] =>
+  generatedRoutesOf(model)[service]?.hostPorts ?? [];

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import type { ProjectModel, ProjectMount, ProjectService } from '../compose/model.ts';
 import type { StartFirstSwap } from '../release.ts';
-import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
+import { serviceReplicas } from './compose.ts';
 
 /**
  * The service label for start-first. `false` forbids a second container of the service. `true`
@@ -13,12 +13,8 @@ const START_FIRST_LABEL = 'covey.beside';
 interface SwapContext {
   /** The release directory, if available. Mounts from it are private to the release. */
   releaseDir: string | undefined;
-  /**
-   * The compose models of the new and the running release. `before` is undefined if no release runs
-   * or it was not read.
-   */
-  now: unknown;
-  before: unknown;
+  /** The model of the running release. Undefined if no release runs or it was not read. */
+  before: ProjectModel | undefined;
   /** The services that `--start-first` has marked. The setting has the same effect as the label. */
   marked?: readonly string[] | undefined;
 }
@@ -29,7 +25,7 @@ interface SwapContext {
  * only if all the others are unchanged.
  */
 export function findStartFirstSwap(
-  config: ComposeConfig,
+  config: ProjectModel,
   context: SwapContext,
 ): { swap: StartFirstSwap | null; problems: string[] } {
   const all = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
@@ -49,25 +45,25 @@ export function findStartFirstSwap(
   const kept = all.map(([name]) => name).filter((name) => !services.includes(name));
   // A build may produce a different image from the same configuration.
   const stays = (name: string) =>
-    !config.services[name]?.build && isServiceUnchanged(name, context.now, context.before);
+    !config.services[name]?.build && isServiceUnchanged(name, config, context.before);
   const changed = [
     ...kept.filter((name) => !stays(name)),
-    ...services.filter((name) => hasChangedNetwork(name, context)),
+    ...services.filter((name) => hasChangedNetwork(name, config, context.before)),
   ];
   return { swap: { services, kept, changed, asked: optedIn.length > 0 }, problems };
 }
 
 /** Whether no two services share a network, on which they could reach each other by name. */
-function areIsolated(services: readonly [string, ComposeService][]): boolean {
+function areIsolated(services: readonly [string, ProjectService][]): boolean {
   const joined = services.flatMap(([, service]) => Object.keys(service.networks ?? {}));
   return new Set(joined).size === joined.length;
 }
 
-function labelOf({ labels }: ComposeService): string {
+function labelOf({ labels }: ProjectService): string {
   return String(labels?.[START_FIRST_LABEL] ?? '').toLowerCase();
 }
 
-function faultOf(service: ComposeService, releaseDir: string | undefined): string[] {
+function faultOf(service: ProjectService, releaseDir: string | undefined): string[] {
   const label = labelOf(service);
   if (!['', 'true', 'false'].includes(label))
     return [`\`${START_FIRST_LABEL}\` must be "true" or "false", not "${label}"`];
@@ -81,7 +77,7 @@ function faultOf(service: ComposeService, releaseDir: string | undefined): strin
 
 function settingFaultOf(
   name: string,
-  { services }: ComposeConfig,
+  { services }: ProjectModel,
   releaseDir: string | undefined,
 ): string | undefined {
   const reset = 'To clear the setting, add `--start-first ""`';
@@ -95,11 +91,11 @@ function settingFaultOf(
 }
 
 /** Whether nothing in its configuration keeps two containers of the service from running side by side. */
-export const canRunTwice = (service: ComposeService, releaseDir: string): boolean =>
+export const canRunTwice = (service: ProjectService, releaseDir: string): boolean =>
   findObstacle(service, releaseDir) === undefined;
 
 /** Returns why two containers of the service cannot run side by side, or undefined if they can. */
-function findObstacle(service: ComposeService, releaseDir: string | undefined): string | undefined {
+function findObstacle(service: ProjectService, releaseDir: string | undefined): string | undefined {
   const { networks, ports, volumes, volumes_from: others, pid, ipc } = service;
   if (labelOf(service) === 'false') return `${START_FIRST_LABEL} "false"`;
   if (serviceReplicas(service) > 1) return 'several replicas';
@@ -115,11 +111,9 @@ function findObstacle(service: ComposeService, releaseDir: string | undefined): 
   return data && `volume ${data.source ?? data.target ?? ''}`;
 }
 
-type Mount = NonNullable<ComposeService['volumes']>[number];
-
 /** Whether the mount cannot write to data that another container uses. */
 function isPrivateMount(
-  { type, source, read_only: readOnly }: Mount,
+  { type, source, read_only: readOnly }: ProjectMount,
   releaseDir: string | undefined,
 ): boolean {
   if (type === 'tmpfs') return true;
@@ -138,48 +132,23 @@ function hasFixedAddress(joined: unknown): boolean {
   return ['ipv4_address', 'ipv6_address', 'mac_address'].some((key) => keys.includes(key));
 }
 
-const byName = z.record(z.string(), z.unknown()).nullish();
-const sourceList = z.array(z.looseObject({ source: z.string().nullish() })).nullish();
-
-/**
- * The fields of the compose model that link a service to networks, volumes, secrets and configs.
- */
-const referencesSchema = z.looseObject({
-  services: z.record(
-    z.string(),
-    z.looseObject({ networks: byName, volumes: sourceList, secrets: sourceList, configs: sourceList }),
-  ),
-  networks: byName,
-  volumes: byName,
-  secrets: byName,
-  configs: byName,
-});
-
 /** Compose recreates a network whose definition has changed, and stops its containers to do so. */
-function hasChangedNetwork(service: string, context: SwapContext): boolean {
-  const [now, before] = [
-    referencesSchema.safeParse(context.now).data,
-    referencesSchema.safeParse(context.before).data,
-  ];
-  return Object.keys(now?.services[service]?.networks ?? {}).some((key) => {
+function hasChangedNetwork(service: string, now: ProjectModel, before: ProjectModel | undefined): boolean {
+  return Object.keys(now.services[service]?.networks ?? {}).some((key) => {
     const old = before?.networks?.[key];
-    return old !== undefined && !isDeepStrictEqual(old, now?.networks?.[key]);
+    return old !== undefined && !isDeepStrictEqual(old, now.networks?.[key]);
   });
 }
 
 /** Whether both configurations define the service identically, except for `ignoredKeys`. */
 export function isServiceUnchanged(
   service: string,
-  now: unknown,
-  before: unknown,
+  now: ProjectModel,
+  before: ProjectModel | undefined,
   ignoredKeys: readonly string[] = [],
 ): boolean {
-  const [one, other] = [referencesSchema.safeParse(now), referencesSchema.safeParse(before)];
-  if (!one.success || !other.success || !one.data.services[service]) return false;
-  return isDeepStrictEqual(
-    partsOf(one.data, service, ignoredKeys),
-    partsOf(other.data, service, ignoredKeys),
-  );
+  if (before === undefined || !now.services[service]) return false;
+  return isDeepStrictEqual(partsOf(now, service, ignoredKeys), partsOf(before, service, ignoredKeys));
 }
 
 /**
@@ -187,21 +156,22 @@ export function isServiceUnchanged(
  * excluded, because the same configuration may produce a different image. `logging` is ignored,
  * because covey adds its log limits to the release directory only just before the start.
  */
-export function unchangedServices({ services }: ComposeConfig, now: unknown, before: unknown): string[] {
-  return Object.entries(services)
+export function unchangedServices(now: ProjectModel, before: ProjectModel | undefined): string[] {
+  return Object.entries(now.services)
     .filter(([name, { build }]) => !build && isServiceUnchanged(name, now, before, ['logging']))
     .map(([name]) => name);
 }
 
 function partsOf(
-  { services, networks, volumes, secrets, configs }: z.output<typeof referencesSchema>,
+  { services, networks, volumes, secrets, configs }: ProjectModel,
   name: string,
   ignoredKeys: readonly string[],
 ): unknown {
   const service = services[name];
   const own = Object.entries(service ?? {}).filter(([key]) => !ignoredKeys.includes(key));
-  const sources = (of: z.output<typeof sourceList>) => (of ?? []).map(({ source }) => source);
-  const used = (of: z.output<typeof byName>, keys: readonly unknown[]) =>
+  const sources = (of: readonly Pick<ProjectMount, 'source'>[] | null | undefined) =>
+    (of ?? []).map(({ source }) => source);
+  const used = (of: object | null | undefined, keys: readonly unknown[]) =>
     Object.fromEntries(Object.entries(of ?? {}).filter(([key]) => keys.includes(key)));
   return {
     service: service && Object.fromEntries(own),

@@ -1,9 +1,8 @@
-import { isJsonObject } from '../../lib/json.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { escapeText, mapModelStrings, unescapeText } from '../definition/model-text.ts';
 import { ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
-import { type ProjectModel, projectModelSchema } from './model.ts';
 import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
 import { ensureResolvableName } from './routes/container-names.ts';
@@ -19,10 +18,9 @@ export const APPLIED_SETTINGS_KEYS: readonly string[] = [ROUTES_KEY, SUMMARY_KEY
 /**
  * Turns the model of an app's source into the model that runs. `covey check`, the plan and the
  * nodes all use this function. Faults are not thrown, but listed in the summary in the result.
- * @param model the output of `docker compose config`, with `$` escaped
+ * @param source the output of `docker compose config`, with `$` escaped
  */
-export function applySettings(model: unknown, context: SettingsContext): unknown {
-  const source = projectModelSchema.parse(model);
+export function applySettings(source: ProjectModel, context: SettingsContext): ProjectModel {
   const routes = context.settings.data_only
     ? { model: withForwardedPorts(source, context), summary: {} }
     : withRoutes(source, context);
@@ -46,9 +44,9 @@ export function applySettings(model: unknown, context: SettingsContext): unknown
 }
 
 /** Returns the model of an app without settings, minus any keys that imitate applied settings. */
-export function withoutAppliedSettings(model: unknown): unknown {
-  if (!isJsonObject(model)) return model;
-  return Object.fromEntries(Object.entries(model).filter(([key]) => !APPLIED_SETTINGS_KEYS.includes(key)));
+export function withoutAppliedSettings(model: ProjectModel): ProjectModel {
+  const entries = Object.entries(model).filter(([key]) => !APPLIED_SETTINGS_KEYS.includes(key));
+  return { ...Object.fromEntries(entries), services: model.services };
 }
 
 function mergeSummaries(summaries: readonly Partial<AppSummary>[]): AppSummary {

@@ -1,13 +1,12 @@
-import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { dependencyEntriesOf } from '../changes/model-changes.ts';
+import type { FileSource, ProjectModel, ProjectService } from '../compose/model.ts';
 import { isDockerSocket } from '../definition/advice.ts';
 import { unescapeText } from '../definition/model-text.ts';
 import type { SettingsContext } from './context.ts';
 import { runsOnSeveralNodes } from './data/draft.ts';
 import { subpathOf } from './data/mount-paths.ts';
 import { differenceFor } from './differences.ts';
-import type { ProjectModel, ProjectService } from './model.ts';
 import { isOnClusterNetwork } from './routes/networks.ts';
 import { startedServices } from './routes/services.ts';
 import type { AppSummary, SummaryDifference } from './summary.ts';
@@ -123,15 +122,13 @@ function networkDifferences(project: ChangedProject): SummaryDifference[] {
   ];
 }
 
-const fileSourcesSchema = z
-  .record(z.string(), z.object({ file: z.string().nullish(), environment: z.string().nullish() }))
-  .catch({});
-const referencesSchema = z.array(z.object({ source: z.string() })).catch([]);
-
 /** Returns the declarations of the secrets or configs that a service uses. */
-function usedFileSources(model: ProjectModel, service: ProjectService, section: 'secrets' | 'configs') {
-  const declared = fileSourcesSchema.parse(model[section]);
-  return referencesSchema.parse(service[section]).flatMap(({ source }) => declared[source] ?? []);
+function usedFileSources(
+  model: ProjectModel,
+  service: ProjectService,
+  section: 'secrets' | 'configs',
+): FileSource[] {
+  return (service[section] ?? []).map(({ source }) => model[section]?.[source] ?? {});
 }
 
 /** Returns the paths on the node that a service mounts, including its secrets and configs. */

@@ -1,9 +1,8 @@
-import { isJsonObject } from '../../lib/json.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { unescapeText } from '../definition/model-text.ts';
 import type { SettingsContext } from './context.ts';
-import type { ProjectModel, ProjectService } from './model.ts';
 import type { AppSummary } from './summary.ts';
 
 /**
@@ -15,7 +14,7 @@ import type { AppSummary } from './summary.ts';
 /** Returns the services that have a `build`, but may run their `image` instead. */
 export function optionalBuildsOf({ services }: ProjectModel): string[] {
   const contexts = Object.values(services).flatMap(({ build }) =>
-    isJsonObject(build) ? Object.values(build.additional_contexts ?? {}) : [],
+    Object.values(build?.additional_contexts ?? {}),
   );
   return Object.entries(services).flatMap(([name, { image, build, pull_policy: policy }]) =>
     // Compose requires a `build` in a service that another build uses as a context.

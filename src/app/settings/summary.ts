@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { dataFileFormatSchema, pathSettingSchema } from './settings.ts';
 
 /** The key under which `applySettings` stores its summary in the model that it returns. */
@@ -129,6 +130,6 @@ export const appSummarySchema = z.object({
 export type AppSummary = z.output<typeof appSummarySchema>;
 
 /** Returns the summary in a model, or undefined if no settings were applied to it. */
-export function summaryOf(model: unknown): AppSummary | undefined {
-  return appSummarySchema.safeParse(Object(model)[SUMMARY_KEY]).data;
+export function summaryOf(model: ProjectModel | undefined): AppSummary | undefined {
+  return appSummarySchema.safeParse(model?.[SUMMARY_KEY]).data;
 }

@@ -1,5 +1,6 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
-import { type ComposeService, serviceReplicas } from '../definition/compose.ts';
+import type { ProjectModel } from '../compose/model.ts';
+import { serviceReplicas } from '../definition/compose.ts';
 import { APPLIED_SETTINGS_KEYS } from '../settings/apply.ts';
 import { buildRule, filesOfBuild, inRepositoryRule } from './build-rules.ts';
 import type { ComposeSourceFile } from './compose-files.ts';
@@ -125,22 +126,14 @@ const MAX_REPORTED_VIOLATIONS = 100;
  * @param sources the compose files as written, which provide file names and line numbers
  */
 export function checkTenantPolicy(
-  config: unknown,
+  config: ProjectModel,
   scope: Omit<
     PolicyScope,
     'services' | 'proxiedServices' | 'proxiedNetworks' | 'upstreamServices' | 'fileSecrets'
   >,
   sources: readonly ComposeSourceFile[],
 ): PolicyViolation[] {
-  const {
-    services: declared = {},
-    networks,
-    secrets,
-  } = (config ?? {}) as {
-    services?: Record<string, ComposeService & { networks?: object; profiles?: readonly string[] }>;
-    networks?: Record<string, { name?: string }>;
-    secrets?: Record<string, { file?: string; environment?: string; external?: boolean } | null>;
-  };
+  const { services: declared, networks, secrets } = config;
   const isClusterNetwork = (network: string) => (networks?.[network]?.name ?? network) === CLUSTER_NETWORK;
   const proxied = Object.entries(declared).filter(([, each]) =>
     Object.keys(each.networks ?? {}).some(isClusterNetwork),
@@ -159,7 +152,7 @@ export function checkTenantPolicy(
   };
   const faults = [...mappingRule(topRules)(config, [], fullScope), ...routeFaults(config, fullScope)];
   // These keys would make covey treat the release as pinned, or as having settings.
-  const reserved = Object.keys(config ?? {}).filter(
+  const reserved = Object.keys(config).filter(
     (key) => /^x-covey-/.test(key) && !(scope.isAdapted && APPLIED_SETTINGS_KEYS.includes(key)),
   );
   faults.push(
@@ -180,12 +173,9 @@ export function checkTenantPolicy(
  * Returns the host paths that a release refers to. A symbolic link in any of them could lead out of
  * the release directory.
  */
-export function referencedHostPaths(config: unknown): string[] {
-  const { services = {}, configs, secrets } = (config ?? {}) as Record<string, Record<string, unknown>>;
-  const files = [configs, secrets].flatMap((all) => Object.values(all ?? {}) as { file?: unknown }[]);
-  const all = (
-    Object.values(services) as { build?: unknown; volumes?: { type?: string; source?: unknown }[] }[]
-  ).flatMap(({ build, volumes }) => [
+export function referencedHostPaths({ services, configs, secrets }: ProjectModel): string[] {
+  const files = [configs, secrets].flatMap((all) => Object.values(all ?? {}));
+  const all = Object.values(services).flatMap(({ build, volumes }) => [
     ...filesOfBuild(build),
     ...(volumes ?? []).flatMap(({ type, source }) => (type === 'bind' ? [source] : [])),
   ]);
@@ -193,8 +183,7 @@ export function referencedHostPaths(config: unknown): string[] {
 }
 
 /** Returns the absolute paths of the Dockerfiles. */
-export function dockerfilesOf(config: unknown): string[] {
-  const { services = {} } = (config ?? {}) as { services?: Record<string, { build?: unknown }> };
+export function dockerfilesOf({ services }: ProjectModel): string[] {
   return [...new Set(Object.values(services).flatMap(({ build }) => filesOfBuild(build)[1] ?? []))];
 }
 

@@ -2,18 +2,16 @@ import { SERVICE_DEFAULTS, type Tenant } from '../../access/people.ts';
 import { serviceLimitsOf } from '../../access/service-limits.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import type { ProjectModel } from '../compose/model.ts';
 
 /** The maximum CPUs and memory (in bytes) that services may use. */
 export type ResourceTotals = { cpus: number; memory: number };
 
-type ServiceModel = Parameters<typeof serviceLimitsOf>[0] & {
-  scale?: number;
-  deploy?: { replicas?: number };
-};
-
 /** Returns the total for one node of all services in a compose model, or of the named ones. */
-export function resourceTotalsOf(config: unknown, names?: readonly string[]): ResourceTotals {
-  const services = (config as { services?: Record<string, ServiceModel> } | null)?.services ?? {};
+export function resourceTotalsOf(
+  { services }: Pick<ProjectModel, 'services'>,
+  names?: readonly string[],
+): ResourceTotals {
   const sum = { cpus: 0, memory: 0 };
   for (const [name, service] of Object.entries(services)) {
     if (names && !names.includes(name)) continue;

@@ -1,4 +1,3 @@
-import { z } from 'zod';
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { ForbiddenTargetError } from '../../render/caddyfile/target-checks.ts';
@@ -6,8 +5,9 @@ import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
 import { parseHaproxy } from '../../render/haproxy/definition.ts';
 import { parseBindPorts } from '../../render/haproxy/line.ts';
 import { frontendBinds, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { parseCheckUrls } from '../definition/checks.ts';
-import { modelRoutesSchema, ROUTES_KEY, writtenRoutesOf } from '../definition/service-routes.ts';
+import { generatedRoutesOf, ROUTES_KEY, writtenRoutesOf } from '../definition/service-routes.ts';
 import { withOwnContainers } from '../replace-upstreams.ts';
 import { isHostAllowed, isPortAllowed, portRangeHint } from './hosts.ts';
 import { ignoreInvalid, type PolicyFault, type PolicyScope } from './rule.ts';
@@ -124,21 +124,10 @@ const VARIABLES: Readonly<Record<string, (value: string, scope: PolicyScope) => 
   },
 };
 
-const routedModelSchema = z.object({
-  services: z
-    .record(
-      z.string(),
-      z.object({ environment: z.record(z.string(), z.string().nullable()).nullish().catch(null) }).catch({}),
-    )
-    .default({}),
-  [ROUTES_KEY]: modelRoutesSchema.catch(null),
-});
-
 /** Checks the domains and ports that the services request through their variables and settings. */
-export function routeFaults(config: unknown, scope: PolicyScope): PolicyFault[] {
-  const model = routedModelSchema.parse(config ?? {});
+export function routeFaults(config: ProjectModel, scope: PolicyScope): PolicyFault[] {
   // Without settings, the compose file itself has this key, which is a violation of its own.
-  if (!scope.isAdapted) delete model[ROUTES_KEY];
+  const model = scope.isAdapted ? config : { ...config, [ROUTES_KEY]: undefined };
   return Object.entries(model.services).flatMap(([service, { environment }]) => {
     const written = {
       CADDYFILE: writtenRoutesOf(model, service, 'CADDYFILE'),
@@ -151,7 +140,7 @@ export function routeFaults(config: unknown, scope: PolicyScope): PolicyFault[] 
         path: ['services', service, 'environment', name],
       })),
     );
-    const { CADDYFILE: sites, HAPROXY: ports } = model[ROUTES_KEY]?.[service] ?? {};
+    const { CADDYFILE: sites, HAPROXY: ports } = generatedRoutesOf(model)[service] ?? {};
     // A generated entry has the same port in `bind` and in `peer_port`.
     const portViolations = [
       ...new Map(faultsIn('HAPROXY', ports, scope).map((fault) => [fault.what, fault])).values(),

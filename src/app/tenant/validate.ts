@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import type { TenantLimits } from '../../access/people.ts';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
+import type { ProjectModel } from '../compose/model.ts';
 import { appModelOf } from '../model.ts';
 import { type AppSettings, RELEASE_SETTINGS_FILE, releaseSettingsSchema } from '../settings/settings.ts';
 import { dockerfileFault } from './build-rules.ts';
@@ -13,7 +14,7 @@ export interface TenantCheckout extends CheckoutReader {
   /** The file names that compose searches for. */
   starts: readonly string[];
   /** Returns the compose model, including the services of all profiles. */
-  config(): Promise<unknown>;
+  config(): Promise<ProjectModel>;
   /** Returns the given paths in the checkout that a symbolic link leads out of it. */
   leaving(paths: readonly string[]): Promise<ReadonlySet<string>>;
 }
@@ -77,7 +78,7 @@ export async function validateTenantRelease(
 
 async function dockerfileViolations(
   checkout: TenantCheckout,
-  config: unknown,
+  config: ProjectModel,
   releaseDir: string,
 ): Promise<PolicyViolation[]> {
   const refusals: PolicyViolation[] = [];

@@ -1,5 +1,5 @@
 import { basename, resolve } from 'node:path';
-import { composeSchema } from '../../app/definition/compose.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { isProxyPort, portsOf } from '../../app/definition/host-needs.ts';
 import { missingCaddyModulesOf } from '../../app/definition/proxy-routes.ts';
 import { identify, projectOf } from '../../app/identity.ts';
@@ -107,9 +107,9 @@ async function checkForDeploy(
   return { ...result, problems, isOrdinary: isOrdinaryProject({ result, config }) };
 }
 
-function caddyModuleProblems(config: unknown, { customCaddy }: CheckOptions): string[] {
+function caddyModuleProblems(config: ProjectModel | undefined, { customCaddy }: CheckOptions): string[] {
   const advice = 'If your nodes run a Caddy build that includes it, pass `--custom-caddy`.';
-  return customCaddy ? [] : missingCaddyModulesOf(config).map((problem) => `${problem} ${advice}`);
+  return customCaddy || !config ? [] : missingCaddyModulesOf(config).map((problem) => `${problem} ${advice}`);
 }
 
 /** Compose's errors for missing variables, which `covey up` can provide. */
@@ -119,9 +119,8 @@ function isOrdinaryProject({ result, config }: CheckedProject): boolean {
   const { release, problems, warningDetails, caddyfiles } = result;
   if (caddyfiles.length > 0) return false;
   if (release !== undefined) return Object.keys(release.haproxy).length === 0;
-  const { data: model } = composeSchema.safeParse(config);
   return (
-    (model !== undefined && portsOf(model).some(isProxyPort)) ||
+    (config !== undefined && portsOf(config).some(isProxyPort)) ||
     problems.some((problem) => MISSING_VARIABLES.test(problem)) ||
     warningDetails.some((warning) => hasReason(warning, 'file-not-deployed'))
   );

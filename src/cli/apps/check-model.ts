@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { isHonouredKey, NODE_COMPOSE } from '../../app/definition/compose-keys.ts';
 import type { ReleaseSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
@@ -48,7 +49,7 @@ export async function assertCurrentCompose(symptom: string, signal: AbortSignal)
 export async function loadLocalModel(
   { dir, project, driver, local, ignored, signal }: LocalProject,
   options: { allProfiles?: boolean; onWarning?: (warning: Problem) => void },
-): Promise<unknown> {
+): Promise<ProjectModel> {
   const load = (from: string) =>
     localCompose(driver).config(from, project, { ...options, ...(local && { local }), signal });
   const loadWithout = (omitted: readonly string[]) =>

@@ -1,5 +1,6 @@
 import { join, relative } from 'node:path';
 import type { TenantLimits } from '../../access/people.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { appChecksOf } from '../../app/definition/checks.ts';
 import { engineRequirements } from '../../app/definition/compose-keys.ts';
 import { caddyfilesInV2, type ReleaseValidation, validateRelease } from '../../app/definition/describe.ts';
@@ -48,7 +49,7 @@ export interface ProjectCheckResult extends Omit<ReleaseValidation, 'warnings'>,
 export interface CheckedProject {
   result: ProjectCheckResult;
   /** The compose model, which may contain the values of variables. Undefined if it did not load. */
-  config: unknown;
+  config: ProjectModel | undefined;
 }
 
 /**
@@ -72,13 +73,13 @@ export async function checkProject(
     tenantCheck?.isRead === false
       ? undefined
       : await collectProblem(problems, () => loadLocalModel(source, { onWarning }));
-  warnings.push(...engineRequirements(config).map(engineWarning));
+  if (config) warnings.push(...engineRequirements(config).map(engineWarning));
   const quotaError =
     tenantCheck &&
     config !== undefined &&
     quotaExceededError(tenantCheck.tenant, resourceTotalsOf(config), []);
   if (quotaError) problems.push(`${quotaError.message} ${quotaError.hint}`);
-  const missing = local ? [] : await missingPathWarnings(config, dir);
+  const missing = local || !config ? [] : await missingPathWarnings(config, dir);
   // A missing file is not a data directory, although Docker would create one in its place.
   const missingPaths = missing.map(({ subject = '' }) => join(dir, subject));
   const serviceJson = await collectProblem(problems, () => loadServiceJson(dir));
@@ -109,9 +110,9 @@ export async function checkProject(
     problems: [...new Set([...problems, ...(summary?.problems ?? []), ...examined.problems])],
     ...warningFields(withoutRepeats(allWarnings)),
     ...(release && { release }),
-    unprotected: unprotectedPathsOf(config, release).map((each) => withRelativePath(each, dir)),
+    unprotected: config ? unprotectedPathsOf(config, release).map((each) => withRelativePath(each, dir)) : [],
     ...(summary && { summary }),
-    caddyfiles: caddyfilesInV2(config),
+    caddyfiles: config ? caddyfilesInV2(config) : [],
     serviceJson: serviceJson !== undefined,
     checks: release === undefined ? [] : checkLines(release),
   };
@@ -160,9 +161,10 @@ async function checkAsTenant(source: LocalProject, limits: TenantLimits, problem
   const { dir, project, driver } = source;
   const settings = source.local?.release.settings;
   const tenant = { name: 'tenant', limits };
-  const checkout = openCheckout(dir, () => loadLocalModel(source, { allProfiles: true }));
+  const checkout = openCheckout(dir);
   const nodeCheckout = {
     ...checkout,
+    config: () => loadLocalModel(source, { allProfiles: true }),
     read: async (file: string) => {
       const text = source.ignored.includes(file) ? undefined : await checkout.read(file);
       const [, key] = DROPPED_BY_OLD_COMPOSE.exec(text ?? '') ?? [];
@@ -209,7 +211,7 @@ export async function collectProblem<T>(problems: string[], work: () => Promise<
  * Returns a warning for each path that a model without settings needs, and that the repository does
  * not contain. With settings, the summary reports these paths.
  */
-async function missingPathWarnings(config: unknown, root: string): Promise<Problem[]> {
+async function missingPathWarnings(config: ProjectModel, root: string): Promise<Problem[]> {
   const missing: string[] = [];
   const warnings: Problem[] = [];
   for (const reference of referencedPathsOf(config)) {

@@ -1,9 +1,9 @@
 import { lstat, readFile } from 'node:fs/promises';
 import { join, posix, relative } from 'node:path';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { isDataFile, isPlaceholderFile } from '../../app/settings/data/classify.ts';
 import { parseServiceMount } from '../../app/settings/data/mount-paths.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
@@ -49,7 +49,7 @@ export async function describeLocalDataChanges(
     app: { name: app, deployDate },
     root,
     config,
-  }: { app: Pick<App, 'name' | 'deployDate'>; root: string; config: unknown },
+  }: { app: Pick<App, 'name' | 'deployDate'>; root: string; config: ProjectModel | undefined },
   directories: readonly DirectoryInVolume[],
 ): Promise<string[]> {
   const notes: string[] = [];
@@ -98,8 +98,11 @@ export async function describeLocalDataChanges(
   return notes.map(sanitizeText);
 }
 
-function isWritable(config: unknown, { service, target }: { service: string; target: string }): boolean {
-  const mounts = projectModelSchema.safeParse(config).data?.services[service]?.volumes ?? [];
+function isWritable(
+  config: ProjectModel | undefined,
+  { service, target }: { service: string; target: string },
+): boolean {
+  const mounts = config?.services[service]?.volumes ?? [];
   return !mounts.some((mount) => mount.read_only && posix.relative(`${mount.target}`, target) === '');
 }
 

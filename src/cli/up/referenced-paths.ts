@@ -1,22 +1,5 @@
 import { posix } from 'node:path';
-import { z } from 'zod';
-
-const fileSources = z.record(z.string(), z.object({ file: z.string().nullish() })).nullish();
-const buildSchema = z.object({
-  context: z.string().nullish(),
-  dockerfile: z.string().nullish(),
-  dockerfile_inline: z.string().nullish(),
-  additional_contexts: z.record(z.string(), z.string()).nullish(),
-});
-const serviceSchema = z.object({
-  build: buildSchema.nullish(),
-  volumes: z.array(z.object({ type: z.string().nullish(), source: z.string().nullish() })).nullish(),
-});
-const modelSchema = z.object({
-  services: z.record(z.string(), serviceSchema).default({}),
-  secrets: fileSources,
-  configs: fileSources,
-});
+import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 
 /** A local path that a compose model refers to. */
 export interface ReferencedPath {
@@ -27,12 +10,12 @@ export interface ReferencedPath {
   owner: string;
 }
 
-/** Returns the local paths of a model, or none if the model is invalid. */
-export function referencedPathsOf(config: unknown): ReferencedPath[] {
-  const { services = {}, secrets, configs } = modelSchema.safeParse(config).data ?? {};
-  const filesOf = (section: string, sources: z.output<typeof fileSources>): ReferencedPath[] =>
-    Object.entries(sources ?? {}).flatMap(([name, { file }]) =>
-      file ? [{ kind: 'file', path: file, owner: `${section} ${name}` }] : [],
+/** Returns the local paths of a model, or none if it did not load. */
+export function referencedPathsOf(config: ProjectModel | undefined): ReferencedPath[] {
+  const { services = {}, secrets, configs } = config ?? {};
+  const filesOf = (section: string, sources: ProjectModel['secrets']): ReferencedPath[] =>
+    Object.entries(sources ?? {}).flatMap(([name, source]) =>
+      source?.file ? [{ kind: 'file', path: source.file, owner: `${section} ${name}` }] : [],
     );
   const paths = [
     ...Object.entries(services).flatMap(([name, service]) => servicePaths(`service ${name}`, service)),
@@ -43,7 +26,7 @@ export function referencedPathsOf(config: unknown): ReferencedPath[] {
   return paths.filter(({ path }) => path.startsWith('/'));
 }
 
-function servicePaths(owner: string, { build, volumes }: z.output<typeof serviceSchema>): ReferencedPath[] {
+function servicePaths(owner: string, { build, volumes }: ProjectService): ReferencedPath[] {
   const context = build?.context ?? '';
   const contexts = [context, ...Object.values(build?.additional_contexts ?? {})];
   const hasDockerfile = context.startsWith('/') && !build?.dockerfile_inline;

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { posix } from 'node:path';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { numericUserOf } from '../../app/settings/data/bind-mounts.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import { ifExists } from '../../lib/files.ts';
@@ -29,7 +29,7 @@ interface SelectionInput {
   root: string;
   settings: Pick<AppSettings, 'path' | 'files' | 'paths'>;
   /** The model, with the settings applied. */
-  config: unknown;
+  config: ProjectModel | undefined;
   paths: readonly SummaryPath[];
   /** The full names of the app's existing volumes. */
   volumes: readonly string[];
@@ -109,8 +109,8 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
 }
 
 /** Returns the writable bind mounts of a model, with absolute paths. */
-function writableMountsOf(config: unknown): WritableMount[] {
-  const services = Object.values(projectModelSchema.safeParse(config).data?.services ?? {});
+function writableMountsOf(config: ProjectModel | undefined): WritableMount[] {
+  const services = Object.values(config?.services ?? {});
   return services.flatMap((service) =>
     (service.volumes ?? []).flatMap(({ type, source, target, read_only: readOnly }) =>
       type === 'bind' && source && target && !readOnly

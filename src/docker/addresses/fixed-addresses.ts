@@ -1,7 +1,9 @@
 // Many programs resolve a name only once. A container therefore gets a fixed address on the app's own
 // networks before its first start, and its replacement gets the same one.
+
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { type ProjectModel, storedModelSchema } from '../../app/compose/model.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { isInNetworks } from '../../lib/ip-addresses.ts';
 import { readJson } from '../../lib/json.ts';
@@ -16,7 +18,7 @@ export type AddressEngine = Pick<Engine, 'containers' | 'projectNetworks' | 'upd
 export interface ReleaseWithModel {
   dir: string;
   project: string;
-  model: unknown;
+  model: ProjectModel | undefined;
 }
 
 /** The file of a release that reserves addresses for services, also while these have no container. */
@@ -42,10 +44,11 @@ interface Assignment {
 /** Gives stopped containers that are about to start the addresses of their services, if they have none. */
 export async function assignFixedAddresses(
   engine: AddressEngine,
-  release: ReleaseWithModel,
+  given: Omit<ReleaseWithModel, 'model'> & { model: unknown },
   starting: readonly Container[],
   signal: AbortSignal,
 ): Promise<void> {
+  const release = { ...given, model: storedModelSchema.safeParse(given.model).data };
   const { dir, project, model } = release;
   const needsAddress = (networks: readonly DeclaredNetwork[]) => (container: Container) =>
     ['created', 'exited'].includes(container.state) &&

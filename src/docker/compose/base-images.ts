@@ -1,6 +1,6 @@
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { z } from 'zod';
+import type { ProjectBuild } from '../../app/compose/model.ts';
 import { isDigestReference, shortImageName } from '../images/image-name.ts';
 import { readReleaseFile } from './release-files.ts';
 
@@ -19,24 +19,18 @@ export interface BuildRecipe {
   args: Readonly<Record<string, string | null>>;
 }
 
-const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
-
-/** The keys of a service's `build` section that specify its Dockerfile, as compose prints them. */
-const buildSchema = z.looseObject({
-  context: z.string(),
-  dockerfile: z.string().nullish(),
-  dockerfile_inline: z.string().nullish(),
-  args: z.record(z.string(), scalar.nullable()).nullish(),
-});
-
 /** Returns undefined if the Dockerfile is not in the release, such as one in another repository. */
-export async function readBuildRecipe(build: unknown): Promise<BuildRecipe | undefined> {
-  const { context, dockerfile, dockerfile_inline: inline, args } = buildSchema.parse(build);
+export async function readBuildRecipe(build: ProjectBuild): Promise<BuildRecipe | undefined> {
+  const { context, dockerfile, dockerfile_inline: inline, args } = build;
   const content =
     inline ??
     // The Dockerfile is not in the release.
-    (await readReleaseFile(path.resolve(context), dockerfile ?? 'Dockerfile').catch(() => undefined));
-  return content === undefined ? undefined : { dockerfile: content, args: args ?? {} };
+    (await readReleaseFile(path.resolve(context ?? ''), dockerfile ?? 'Dockerfile').catch(() => undefined));
+  const values = Object.entries(args ?? {}).map(([name, value]) => [
+    name,
+    value === null ? null : String(value),
+  ]);
+  return content === undefined ? undefined : { dockerfile: content, args: Object.fromEntries(values) };
 }
 
 /**
@@ -136,7 +130,7 @@ export function withBaseDigests(recipe: BuildRecipe, digests: BaseImages): strin
  * build contexts would need no copy, but Docker 20.10 does not support them.
  */
 export async function writePinnedDockerfile(
-  build: unknown,
+  build: ProjectBuild,
   digests: BaseImages,
   directory: string,
 ): Promise<string | undefined> {
@@ -145,8 +139,11 @@ export async function writePinnedDockerfile(
   const file = path.join(await mkdtemp(path.join(directory, 'service-')), 'Dockerfile');
   await writeFile(file, withBaseDigests(recipe, digests));
   // BuildKit prefers an ignore file that is named after the Dockerfile.
-  const { context, dockerfile } = buildSchema.parse(build);
-  const ignored = await readReleaseFile(path.resolve(context), `${dockerfile ?? 'Dockerfile'}.dockerignore`);
+  const { context, dockerfile } = build;
+  const ignored = await readReleaseFile(
+    path.resolve(context ?? ''),
+    `${dockerfile ?? 'Dockerfile'}.dockerignore`,
+  );
   if (ignored !== undefined) await writeFile(`${file}.dockerignore`, ignored);
   return file;
 }

@@ -14,9 +14,8 @@ const MAX_SYMLINKS = 40;
  * root. On a node, the results remain valid as long as the directory exists: covey created it, and
  * a tenant's services may mount it only read-only. A link therefore cannot be swapped between the
  * check and the use.
- * @param config loads the directory's compose model, with the services of all profiles
  */
-export function openCheckout(dir: string, config: () => Promise<unknown>) {
+export function openCheckout(dir: string) {
   return {
     /** Errors: as `readReleaseFile`. */
     read: async (file: string): Promise<string | undefined> => {
@@ -25,7 +24,6 @@ export function openCheckout(dir: string, config: () => Promise<unknown>) {
     },
     leaves: (file: string) => escapesDirectory(dir, file),
     leaving: (paths: readonly string[]) => findEscapingPaths(dir, paths),
-    config,
     starts: DEFAULT_COMPOSE_FILES,
   };
 }

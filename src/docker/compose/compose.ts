@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { baseEnvironment, type CommandResult, runCommand } from '../../lib/command.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -82,7 +82,11 @@ export interface ComposeSettings {
   /** May create networks of a release before compose does. */
   createNetworks?: NetworkApi['createPlainNetworks'];
   /** Runs the relays of a project's links, at the same times and after `createNetworks`. */
-  prepareLinks?: (project: string, model: unknown, signal: AbortSignal | undefined) => Promise<void>;
+  prepareLinks?: (
+    project: string,
+    model: ProjectModel | undefined,
+    signal: AbortSignal | undefined,
+  ) => Promise<void>;
   /**
    * If absent, external secrets are left to compose, which fails to start services that use them.
    */
@@ -164,7 +168,7 @@ export interface Compose {
         /** Applies the settings again, even if the release is pinned. */
         fromSource?: boolean;
       },
-  ): Promise<unknown>;
+  ): Promise<ProjectModel>;
   /**
    * Returns the variables that fill `${…}` in a release, without reading a compose file. `builtIn` has
    * the names that compose may take from its own environment instead.
@@ -262,24 +266,6 @@ type ComposeCommand<O = object> = (
   project: string,
   options?: ComposeOptions & O,
 ) => Promise<void>;
-
-const services = z.looseObject({
-  services: z
-    .record(
-      z.string(),
-      z.looseObject({
-        image: z.string().optional(),
-        build: z
-          .looseObject({
-            args: z.record(z.string(), z.unknown()).nullish(),
-            tags: z.array(z.string()).nullish(),
-          })
-          .nullish(),
-        pull_policy: z.string().nullish(),
-      }),
-    )
-    .default({}),
-});
 
 /** Returns the directory that has the operator's registry logins at this moment. */
 const operatorDockerConfig = ({ dockerConfig, clusterDockerConfig }: ComposeSettings): string | undefined =>
@@ -443,7 +429,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     { services: selected, ...buildOptions }: NonNullable<Parameters<Compose['build']>[2]>,
   ): Promise<Record<string, BaseImages>> {
     const { network, alias, tenant, cgroup, newest, digests, onLine, ...options } = buildOptions;
-    const input = services.parse(model);
+    const input = structuredClone(model);
     const built = Object.entries(input.services).flatMap(([name, { build }]) =>
       build && (selected?.includes(name) ?? true) ? [{ name, build }] : [],
     );
@@ -559,7 +545,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       const { signal, onLine } = options;
       const release = await open(dir, project, options);
       const { config, load, run } = await release.declared();
-      const declared = Object.entries(services.parse(config).services);
+      const declared = Object.entries(config.services);
       const toPull: { service: string; image: string }[] = [];
       for (const [service, { image, build, pull_policy: policy }] of declared) {
         if (!image || (!force && (build || policy === 'never' || policy === 'build'))) continue;

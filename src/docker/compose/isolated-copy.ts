@@ -1,8 +1,9 @@
 import { posix } from 'node:path';
-import { z } from 'zod';
+import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 import { allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
+import { asObject } from '../../lib/json.ts';
 import { retainedImageId, retainedImageName } from '../images/image-name.ts';
 import {
   NO_EXTERNAL_DNS,
@@ -25,38 +26,6 @@ export const COPY_PROJECT = 'covey-proof';
 
 /** A temporary copy is never built or stopped, and its labels could make other programs act on it. */
 const UNUSED_KEYS = /^(build|develop|extends|label_file|labels|networks|pre_stop|scale|deploy|x-.*)$/;
-
-const text = z.string().nullish();
-const texts = z.array(z.string()).nullish();
-const serviceNetwork = z.looseObject({ aliases: texts }).nullable();
-
-const service = z.looseObject({
-  container_name: text,
-  network_mode: text,
-  networks: z.record(z.string(), serviceNetwork).nullish(),
-  restart: text,
-  scale: z.number().nullish(),
-  image: text,
-  labels: z.record(z.string(), z.string()).nullish(),
-  env_file: z.array(z.looseObject({ path: z.string() })).nullish(),
-  deploy: z
-    .looseObject({
-      replicas: z.number().nullish(),
-      restart_policy: z.looseObject({ condition: text }).nullish(),
-      resources: z.looseObject({ limits: z.looseObject({}).nullish() }).nullish(),
-    })
-    .nullish(),
-});
-
-const file = z.looseObject({ file: text });
-
-const config = z.looseObject({
-  services: z.record(z.string(), service),
-  volumes: z.record(z.string(), z.looseObject({ name: text }).nullable()).nullish(),
-  secrets: z.record(z.string(), file).nullish(),
-  configs: z.record(z.string(), file).nullish(),
-  'x-covey-source': z.looseObject({}).optional(),
-});
 
 /** The paths that the copy uses instead of the app's own. */
 export interface CopyPaths {
@@ -83,7 +52,7 @@ interface IsolationOptions {
 
 export interface IsolatedCopy {
   /** The compose model to start. */
-  config: unknown;
+  config: ProjectModel;
   /** Image name in the copy -> image name in the app. */
   images: ReadonlyMap<string, string>;
   /** The secret files that must exist before the copy starts. */
@@ -97,14 +66,14 @@ export interface IsolatedCopy {
  * the node can reach the copy, and the copy can reach nothing.
  */
 export function createIsolatedCopy(
-  pinned: unknown,
+  pinned: ProjectModel,
   paths: CopyPaths,
   { stoppedServices = [], allowsHosts }: IsolationOptions = {},
 ): IsolatedCopy {
   const hosts = allowsHosts ? allowedHostsOf(pinned) : [];
   const offline: OfflineProject = { key: 'default', network: COPY_PROJECT, subnet: COPY_SUBNET, hosts };
-  const { services, volumes, secrets, configs, 'x-covey-source': source } = config.parse(pinned);
-  const { tenant: _, ...sourceWithoutTenant } = source ?? {};
+  const { services, volumes, secrets, configs, 'x-covey-source': source } = pinned;
+  const { tenant: _, ...sourceWithoutTenant } = asObject(source);
   const missing = new Set<string>();
   const images = new Map<string, string>();
   for (const { image } of Object.values(services)) {
@@ -119,9 +88,10 @@ export function createIsolatedCopy(
     const directory = paths.volumes.get(volumes?.[posix.dirname(inLinks)]?.name ?? '');
     return directory && posix.join(directory, posix.basename(inLinks));
   };
-  const mapFileSources = (declared: z.output<typeof config>['secrets']) =>
+  const mapFileSources = (declared: ProjectModel['secrets']) =>
     Object.fromEntries(
-      Object.entries(declared ?? {}).map(([key, { file: path, name: __, ...rest }]) => {
+      Object.entries(declared ?? {}).map(([key, each]) => {
+        const { file: path, name: __, ...rest } = each ?? {};
         if (!path) return [key, rest];
         const to = mapPath(path);
         if (to === undefined) missing.add(path);
@@ -131,7 +101,12 @@ export function createIsolatedCopy(
   const onMissing = (path: string) => missing.add(path);
   const rule = isolatedServiceRule({ dir: paths.release.original, written: [], mapPath, onMissing });
   const entries = Object.entries(services).map(([name, declared]) => {
-    const isolated = service.parse(rule(declared, { use: 'copy', path: name, warnings: [], refusals: [] }));
+    const isolated = rule(declared, {
+      use: 'copy',
+      path: name,
+      warnings: [],
+      refusals: [],
+    }) as ProjectService;
     if (stoppedServices.includes(name)) isolated.scale = 0;
     // The app may connect to these container names. They become aliases, because the live app's
     // containers may have the names on this node.
@@ -153,7 +128,7 @@ export function createIsolatedCopy(
       volumes: Object.fromEntries(copyVolumes),
       secrets: mapFileSources(secrets),
       configs: mapFileSources(configs),
-      ...(source && { 'x-covey-source': sourceWithoutTenant }),
+      ...(source !== undefined && { 'x-covey-source': sourceWithoutTenant }),
     },
     images,
     secrets: requiredSecretFiles(pinned).map((each) => ({ ...each, path: mapPath(each.path) ?? each.path })),
@@ -182,9 +157,9 @@ function createPathMapper({ project, release, secrets, leaving: escaping }: Copy
 
 /** Moves an isolated service into the copy's project, where it has one container of the lowest priority. */
 function toTemporaryService(
-  isolated: z.output<typeof service>,
+  isolated: ProjectService,
   { names, mapPath, links }: { names: readonly string[]; mapPath: MapPath; links: readonly string[] },
-): object {
+): ProjectService {
   const { deploy, networks, network_mode: mode, labels, image } = isolated;
   const aliases = Object.values(networks ?? {}).flatMap((each) => each?.aliases ?? []);
   const policy = isolated.restart ?? deploy?.restart_policy?.condition ?? 'no';
@@ -197,7 +172,7 @@ function toTemporaryService(
     ...(!mode && {
       networks: { default: { aliases: [...new Set([...names, ...aliases])] } },
       ...NO_EXTERNAL_DNS,
-      ...(links.length > 0 && { external_links: links }),
+      ...(links.length > 0 && { external_links: [...links] }),
     }),
     // Some services wait for others by failing and restarting. With `on-failure`, the copy still
     // stays down after the node reboots.
@@ -205,7 +180,11 @@ function toTemporaryService(
     ...((isolated.scale ?? deploy?.replicas) === 0 && { scale: 0 }),
     ...(limits && { deploy: { resources: { limits } } }),
     ...(isolated.env_file && {
-      env_file: isolated.env_file.map(({ path, ...rest }) => ({ ...rest, path: mapPath(path) ?? path })),
+      env_file: isolated.env_file.map((each) =>
+        typeof each === 'string'
+          ? (mapPath(each) ?? each)
+          : { ...each, path: mapPath(each.path) ?? each.path },
+      ),
     }),
     ...LOWEST_PRIORITY,
     logging: { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '1' } },

@@ -4,7 +4,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { isSiblingRelease, mountedReleaseOf } from '../../app/changes/mounted-release.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Container } from '../containers.ts';
@@ -49,10 +49,9 @@ export const releaseDirsInUse = async (dir: string): Promise<string[]> => [
 ];
 
 /** Returns the model of the release in `dir` with the mounts that its kept containers have. */
-export function withKeptMounts(model: unknown, dir: string, kept: KeptMounts): unknown {
+export function withKeptMounts(model: ProjectModel, dir: string, kept: KeptMounts): ProjectModel {
   if (kept.size === 0) return model;
-  const declared = projectModelSchema.parse(model);
-  const services = Object.entries(declared.services).map(([name, service]) => {
+  const services = Object.entries(model.services).map(([name, service]) => {
     const earlier = kept.get(name);
     if (earlier === undefined || !service.volumes) return [name, service];
     const volumes = service.volumes.map((mount) => {
@@ -62,5 +61,5 @@ export function withKeptMounts(model: unknown, dir: string, kept: KeptMounts): u
     });
     return [name, { ...service, volumes }];
   });
-  return { ...declared, services: Object.fromEntries(services) };
+  return { ...model, services: Object.fromEntries(services) };
 }

@@ -1,4 +1,5 @@
-import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
+import type { CommandResult } from '../../lib/command.ts';
 import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { type ModelSource, missingValueWarnings } from './missing-values.ts';
@@ -11,46 +12,49 @@ export interface LoadOptions {
   onWarning?: ((warning: Problem) => void) | undefined;
 }
 
+/** Runs `docker compose config --format json`. Errors: as `Compose`. */
+export const printComposeConfig = (
+  source: ModelSource,
+  profiles: readonly string[] = [],
+): Promise<CommandResult> =>
+  source.config(['--format', 'json'], profiles).catch(async (thrown) => {
+    throw await loadError(source, thrown);
+  });
+
 /** Returns the model with `$` escaped, ready to be passed to compose. Errors: as `Compose`. */
 export async function loadComposeModel(
   source: ModelSource,
   { profiles = [], onWarning }: LoadOptions = {},
-): Promise<unknown> {
-  const { stdout, stderr } = await source.config(['--format', 'json'], profiles).catch(async (thrown) => {
-    throw await loadError(source, thrown);
-  });
+): Promise<ProjectModel> {
+  const { stdout, stderr } = await printComposeConfig(source, profiles);
   const model = parseModel(stdout);
   if (onWarning)
     for (const warning of await missingValueWarnings(source, { model, log: stderr })) onWarning(warning);
   return model;
 }
 
-const section = z.record(z.string(), z.unknown()).optional();
-const sections = z.looseObject({
-  services: section,
-  networks: section,
-  volumes: section,
-  secrets: section,
-  configs: section,
-});
+/** Adds the services and resources of `other` that `model` does not have. */
+export function withMissingEntries(model: ProjectModel, other: ProjectModel | undefined): ProjectModel {
+  const sections = (['services', 'networks', 'volumes', 'secrets', 'configs'] as const)
+    .filter((section) => other?.[section])
+    .map((section) => [section, { ...other?.[section], ...model[section] }]);
+  return { ...model, ...Object.fromEntries(sections) };
+}
 
 /**
  * Returns the model with the services of all profiles. Plain compose never loads an inactive
  * profile, so one that is invalid, alone or together with another, must not fail the release. A
  * profile that is invalid alone is omitted.
  */
-export async function loadAllProfiles(source: ModelSource): Promise<unknown> {
+export async function loadAllProfiles(source: ModelSource): Promise<ProjectModel> {
   const loadIfValid = (profile: string) =>
     loadComposeModel(source, { profiles: [profile] }).catch(ignoreCode('invalid'));
   const all = await loadIfValid('*');
   if (all !== undefined) return all;
-  const merged = sections.parse(await loadComposeModel(source));
+  let merged = await loadComposeModel(source);
   const { stdout } = await source.config(['--profiles'], []);
-  for (const profile of stdout.split('\n').filter((name) => name !== '')) {
-    const model = sections.parse((await loadIfValid(profile)) ?? {});
-    for (const key of sections.keyof().options)
-      if (model[key]) merged[key] = { ...model[key], ...merged[key] };
-  }
+  for (const profile of stdout.split('\n').filter((name) => name !== ''))
+    merged = withMissingEntries(merged, await loadIfValid(profile));
   return merged;
 }
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import { extraHostsOf, type ProjectService } from '../../app/compose/model.ts';
 
 /** The placement of the members of majority-based services, from the view of one node. */
 export interface MemberPlacement {
@@ -15,18 +15,14 @@ const NODE_VARIABLE = 'COVEY_NODE';
 const NODES_VARIABLE = 'COVEY_NODES';
 const DOMAIN = '.covey.internal';
 
-/** The keys of a service that `withMembers` changes. */
-export const memberServiceSchema = z.looseObject({
-  environment: z.record(z.string(), z.unknown()).nullish(),
-  extra_hosts: z.array(z.string()).nullish(),
-});
-type Service = z.output<typeof memberServiceSchema>;
-
 /**
  * Adds the member's own node and the list of all nodes to the environment, and makes each node
  * reachable as `NODE.covey.internal`.
  */
-export function withMembers<T extends Service>(service: T, { node, nodes, addresses }: MemberPlacement): T {
+export function withMembers(
+  service: ProjectService,
+  { node, nodes, addresses }: MemberPlacement,
+): ProjectService {
   const hosts = Object.entries(addresses).map(([name, address]) => `${name}${DOMAIN}:${address}`);
   return {
     ...service,
@@ -35,17 +31,18 @@ export function withMembers<T extends Service>(service: T, { node, nodes, addres
       [NODE_VARIABLE]: node,
       [NODES_VARIABLE]: nodes.toSorted().join(','),
     },
-    extra_hosts: [...(service.extra_hosts ?? []), ...hosts],
+    extra_hosts: [...extraHostsOf(service), ...hosts],
   };
 }
 
 /** Reverses `withMembers`. */
-export function withoutMembers<T extends Service>({ environment, extra_hosts: hosts, ...rest }: T): T {
+export function withoutMembers(service: ProjectService): ProjectService {
+  const { environment, extra_hosts: _hosts, ...rest } = service;
   const { [NODE_VARIABLE]: _, [NODES_VARIABLE]: __, ...others } = environment ?? {};
-  const declared = hosts?.filter((host) => !host.split(/[=:]/, 1)[0]?.endsWith(DOMAIN));
+  const declared = extraHostsOf(service).filter((host) => !host.split(/[=:]/, 1)[0]?.endsWith(DOMAIN));
   return {
     ...rest,
     ...(Object.keys(others).length > 0 && { environment: others }),
-    ...(declared?.length && { extra_hosts: declared }),
-  } as T;
+    ...(declared.length > 0 && { extra_hosts: declared }),
+  };
 }

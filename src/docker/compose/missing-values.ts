@@ -1,12 +1,13 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import type { CommandResult } from '../../lib/command.ts';
 import { asCoveyError, ignoreCode } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { parseModel } from './model.ts';
+import { parseConfigOutput } from './model.ts';
 import { DEFAULT_COMPOSE_FILES, isPinnedRelease } from './release-files.ts';
 
 /** A project whose model is loaded by `docker compose config`. */
@@ -25,12 +26,12 @@ export interface ModelSource {
  */
 export async function missingValueWarnings(
   source: ModelSource,
-  loaded: { model: unknown; log: string },
+  loaded: { model: ProjectModel; log: string },
 ): Promise<Problem[]> {
   const unset = [...unsetVariableWarnings(loaded.log), ...(await unsetSourceWarnings(source, loaded.model))];
   const written = await loadUninterpolated(source);
   if (written === undefined) return unset;
-  const active = Object.keys(Object(loaded.model).services ?? {});
+  const active = Object.keys(loaded.model.services);
   return [
     ...unset,
     ...(await envFileWarnings(source.dir, written, active)),
@@ -53,15 +54,11 @@ function unsetVariableWarnings(log: string): Problem[] {
   ];
 }
 
-const fileSources = z.record(z.string(), z.object({ environment: z.string().optional() })).nullish();
-const secretsAndConfigs = z.object({ secrets: fileSources, configs: fileSources });
-
 /** Compose reads the variable of such a secret or config only when it starts the container. */
-async function unsetSourceWarnings({ config }: ModelSource, model: unknown): Promise<Problem[]> {
-  const declared = secretsAndConfigs.parse(model);
+async function unsetSourceWarnings({ config }: ModelSource, model: ProjectModel): Promise<Problem[]> {
   const sources = (['secret', 'config'] as const).flatMap((kind) =>
-    Object.entries(declared[`${kind}s`] ?? {}).flatMap(([name, { environment: variable }]) =>
-      variable ? [{ kind, name, variable }] : [],
+    Object.entries(model[`${kind}s`] ?? {}).flatMap(([name, source]) =>
+      source?.environment ? [{ kind, name, variable: source.environment }] : [],
     ),
   );
   if (sources.length === 0) return [];
@@ -93,7 +90,7 @@ const service = z.object({
 });
 const network = z.object({ ipam: z.object({ options: z.unknown().optional() }).nullish() });
 
-/** The parts of the model that the interpolated form no longer has. */
+/** The output of `--no-interpolate`: not a `ProjectModel`, but with short syntax and the keys that a model lacks. */
 const uninterpolated = z.object({
   services: z.record(z.string(), service).default({}),
   networks: z.record(z.string(), network.nullable()).nullish(),
@@ -106,7 +103,7 @@ async function loadUninterpolated({ dir, config }: ModelSource): Promise<Uninter
   if ((await isPinnedRelease(dir)) || !(await mentionsDroppedKeys(dir))) return undefined;
   // Some valid files load only with their variables. Warnings must not fail those.
   const printed = await config(['--format', 'json', '--no-interpolate'], []).catch(ignoreCode('failed'));
-  return printed ? uninterpolated.safeParse(parseModel(printed.stdout)).data : undefined;
+  return printed ? uninterpolated.safeParse(parseConfigOutput(printed.stdout)).data : undefined;
 }
 
 function unusedSecretWarnings({ services, secrets: declared }: Uninterpolated): Problem[] {

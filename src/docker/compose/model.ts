@@ -1,3 +1,4 @@
+import { type ProjectModel, parseProjectModel } from '../../app/compose/model.ts';
 import { mapModelStrings, unescapeText } from '../../app/definition/model-text.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
@@ -78,8 +79,8 @@ function keepInt64(_key: string, value: unknown, context?: { source?: string }):
   return isRounded ? (context?.source ?? value) : value;
 }
 
-/** Parses the output of `docker compose config --format json` into a model. */
-export function parseModel(output: string): unknown {
+/** Parses and corrects the output of `docker compose config --format json`, whatever its other flags. */
+export function parseConfigOutput(output: string): unknown {
   let printed: unknown;
   try {
     printed = JSON.parse(output, keepInt64);
@@ -91,14 +92,17 @@ export function parseModel(output: string): unknown {
   return corrected(printed, []);
 }
 
+/** Parses that output into a model. Not for `--no-interpolate`, which retains short syntax. */
+export const parseModel = (output: string): ProjectModel => parseProjectModel(parseConfigOutput(output));
+
 /** JSON allows these characters in a string. YAML rejects them or treats them as line breaks. */
 const UNSAFE_IN_YAML = /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
 /** Returns the model as JSON that compose's YAML parser reads unchanged. */
-export function serializeModel(model: unknown, indent?: number): string {
+export function serializeModel(model: ProjectModel, indent?: number): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return JSON.stringify(model, null, indent).replace(UNSAFE_IN_YAML, escaped);
 }
 
 /** Returns the model, or a part of it, with the values that containers get. */
-export const unescapeDollars = (value: unknown): unknown => mapModelStrings(value, unescapeText);
+export const unescapeDollars = <T>(value: T): T => mapModelStrings(value, unescapeText);

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { unescapeDollars } from './model.ts';
 import { secretTargetOf } from './secret-files.ts';
@@ -41,25 +41,6 @@ export interface OneOffTemplate {
   copiedFiles: readonly string[];
 }
 
-const references = z.array(z.looseObject({ source: z.string(), target: z.string().optional() })).nullish();
-const sources = z
-  .record(z.string(), z.looseObject({ content: z.string().nullish(), environment: z.string().nullish() }))
-  .nullish();
-
-const modelSchema = z.looseObject({
-  services: z.record(
-    z.string(),
-    z.looseObject({
-      entrypoint: z.array(z.string()).nullish(),
-      networks: z.record(z.string(), z.looseObject({}).nullable()).nullish(),
-      configs: references,
-      secrets: references,
-    }),
-  ),
-  configs: sources,
-  secrets: sources,
-});
-
 const without = (object: object, keys: readonly string[]) =>
   Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key)));
 
@@ -69,10 +50,9 @@ const without = (object: object, keys: readonly string[]) =>
  * @throws CoveyError `not-found` if the model has no such service
  */
 export function planOneOffTemplate(
-  fullModel: unknown,
+  model: ProjectModel,
   { service, image, name, labels }: OneOffContainer,
-): { model: unknown; args: string[]; template: OneOffTemplate } {
-  const model = modelSchema.parse(fullModel);
+): { model: ProjectModel; args: string[]; template: OneOffTemplate } {
   const declared = Object.hasOwn(model.services, service) ? model.services[service] : undefined;
   if (declared === undefined) throw new CoveyError('not-found', `The release has no service ${service}.`);
   const { entrypoint, networks, configs, secrets } = declared;
@@ -86,7 +66,7 @@ export function planOneOffTemplate(
     pull_policy: 'never',
     ...(networks && { networks: Object.fromEntries(attachments) }),
   };
-  const isCopiedFrom = (all: z.output<typeof sources>) => (reference: { source: string }) =>
+  const isCopiedFrom = (all: ProjectModel['configs']) => (reference: { source: string }) =>
     Boolean(all?.[reference.source]?.content || all?.[reference.source]?.environment);
   const copiedFiles = [
     ...(configs ?? [])
@@ -94,7 +74,6 @@ export function planOneOffTemplate(
       .map(({ source, target }) => target || `/${source}`),
     ...(secrets ?? []).filter(isCopiedFrom(model.secrets)).map(secretTargetOf),
   ];
-  const unescaped = (texts: readonly string[]) => z.array(z.string()).parse(unescapeDollars(texts));
   return {
     model: { ...model, services: { ...model.services, [service]: oneOff } },
     args: [
@@ -105,8 +84,8 @@ export function planOneOffTemplate(
     ],
     template: {
       name,
-      entrypoint: entrypoint ? unescaped(entrypoint) : undefined,
-      copiedFiles: unescaped(copiedFiles),
+      entrypoint: entrypoint ? unescapeDollars(entrypoint) : undefined,
+      copiedFiles: unescapeDollars(copiedFiles),
     },
   };
 }

@@ -1,3 +1,4 @@
+import type { ProjectModel } from '../../app/compose/model.ts';
 import type { CommandOptions, CommandResult } from '../../lib/command.ts';
 import type { LoadOptions } from './load-model.ts';
 
@@ -14,13 +15,13 @@ export type RunCompose = (args: string[], options: ComposeRunOptions) => Promise
 export type Redact = (text: string) => string;
 
 export interface RunnableModel {
-  load(): Promise<unknown>;
+  load(): Promise<ProjectModel>;
   /** Runs compose with this model unless `input` has another, and redacts the output. */
   run: RunCompose;
 }
 
 /** `run` does not redact the output, and needs the model as its `input`. */
-export type BuildableModel = { model: unknown; redact: Redact; run: RunCompose };
+export type BuildableModel = { model: ProjectModel; redact: Redact; run: RunCompose };
 
 /**
  * A release directory, opened for one call of `Compose`. It hides whether the app has settings. In
@@ -33,16 +34,16 @@ export interface OpenedRelease {
   declared(options?: {
     allProfiles?: boolean;
     fromSource?: boolean;
-  }): Promise<RunnableModel & { config: unknown }>;
+  }): Promise<RunnableModel & { config: ProjectModel }>;
   /** Returns the variables that fill `${…}`, without reading a compose file. */
   values(): Promise<ReadonlyMap<string, string>>;
   /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
-  structure(): Promise<unknown>;
+  structure(): Promise<ProjectModel>;
   /**
    * Writes the pinned file. Fails if compose cannot load it, before the running release is stopped.
    * @param pinModel converts the model with all profiles, because a script may run any service
    */
-  pin(pinModel: (model: unknown) => Promise<unknown>): Promise<void>;
+  pin(pinModel: (model: ProjectModel) => Promise<ProjectModel>): Promise<void>;
   /** Returns the filter for the output of the release's containers and scripts. */
   redactor(): Promise<Redact>;
   /** Returns the result of `buildInputsOf`, without the services whose inputs are unknown. */

@@ -1,14 +1,10 @@
 import { z } from 'zod';
+import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 import { SUMMARY_KEY } from '../../app/settings/summary.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { builtImageName } from '../images/image-name.ts';
-import {
-  emptyNetworkAttachments,
-  serviceNamesSchema,
-  withoutScopedNames,
-  withScopedNames,
-} from '../scoped-names.ts';
-import { type MemberPlacement, memberServiceSchema, withMembers, withoutMembers } from './members.ts';
+import { emptyNetworkAttachments, withoutScopedNames, withScopedNames } from '../scoped-names.ts';
+import { type MemberPlacement, withMembers, withoutMembers } from './members.ts';
 import { unescapeDollars } from './model.ts';
 import { type TenantRunSettings, tenancySourceSchema, withoutTenancy, withTenancy } from './tenancy.ts';
 
@@ -82,65 +78,39 @@ const names = z
   .nullish()
   .transform((all) => all ?? []);
 
-const config = z.looseObject({
-  services: z
-    .record(
-      z.string(),
-      serviceNamesSchema.extend({
-        ...memberServiceSchema.shape,
-        image: z.string().optional(),
-        pull_policy: z.string().optional(),
-        build: z.unknown().optional(),
-        logging: z.unknown().optional(),
-        platform: z.string().optional(),
-        depends_on: z.record(z.string(), z.unknown()).nullish(),
-        pre_stop: z.array(z.unknown()).nullish(),
-        labels: z.record(z.string(), z.string()).optional(),
-        profiles: z.array(z.string()).nullish(),
-        volumes: z
-          .array(
-            z.looseObject({
-              type: z.string(),
-              source: z.string().optional(),
-              read_only: z.boolean().optional(),
-            }),
-          )
-          .nullish(),
-      }),
-    )
-    .default({}),
-  [SOURCE]: z
-    .object({
-      images: z
-        .record(z.string(), replaced)
-        .nullable()
-        .transform((all) => all ?? {}),
-      logging: names,
-      empty: names,
-      /** The services that reach their other members by name. */
-      members: names,
-      tenant: tenancySourceSchema.optional(),
-      trial: z.literal(true).optional(),
-    })
-    .optional(),
+const sourceSchema = z.object({
+  images: z
+    .record(z.string(), replaced)
+    .nullable()
+    .transform((all) => all ?? {}),
+  logging: names,
+  empty: names,
+  /** The services that reach their other members by name. */
+  members: names,
+  tenant: tenancySourceSchema.optional(),
+  trial: z.literal(true).optional(),
 });
+
+/** Returns the values that pinning replaced, or undefined if the model is not pinned. */
+const sourceOf = (model: ProjectModel | undefined): z.output<typeof sourceSchema> | undefined =>
+  sourceSchema.safeParse(model?.[SOURCE]).data;
 
 /**
  * Converts a compose model into the pinned model, which starts without a pull or a build.
  * Errors: as `withTenancy`.
  */
 export function pinModel(
-  model: unknown,
+  model: ProjectModel,
   { images, logLimits, tenant, members, isPreview = false }: PinOptions,
-): unknown {
+): ProjectModel {
   // With this key, the release would have been validated as a different model than the one that
   // runs.
-  if (tenant && SOURCE in Object(model))
+  if (tenant && SOURCE in model)
     throw new CoveyError('refused', `The compose file contains \`${SOURCE}\`, which is reserved for covey.`, {
       hint: 'Remove the key.',
     });
   const confined = tenant && withTenancy(model, tenant);
-  const { services, ...rest } = config.parse(confined ? confined.config : model);
+  const { services, ...rest } = confined ? confined.config : model;
   const logging = logLimits && {
     driver: 'json-file',
     options: { 'max-size': logLimits.maxSize, 'max-file': String(logLimits.maxFile) },
@@ -188,10 +158,10 @@ export function pinModel(
  * Reverses `pinModel`, and returns the model that the repository declares, except that `build`
  * sections are empty. A model that is not pinned is returned unchanged.
  */
-export function unpinModel(model: unknown): unknown {
-  const { data } = config.safeParse(model);
-  if (data?.[SOURCE] === undefined) return model;
-  const { services, [SOURCE]: source, ...rest } = data;
+export function unpinModel(model: ProjectModel): ProjectModel {
+  const source = sourceOf(model);
+  if (source === undefined) return model;
+  const { services, [SOURCE]: _source, ...rest } = model;
   const declaredServices = Object.entries(services).map(([name, service]) => {
     const nameOptions = { project: `${rest.name}`, empty: source.empty };
     const unlabelled = [PRE_STOP_LABEL, SCALE_LABEL, DEPENDS_ON_LABEL].reduce(withoutLabel, service);
@@ -204,7 +174,8 @@ export function unpinModel(model: unknown): unknown {
     };
     const original = source.images[name];
     if (original === undefined) return [name, restored];
-    const { image: _, pull_policy: __, labels: { [IMAGE_LABEL]: ___, ...labels } = {}, ...others } = restored;
+    const { image: _, pull_policy: __, labels: pinnedLabels, ...others } = restored;
+    const { [IMAGE_LABEL]: ___, ...labels } = pinnedLabels ?? {};
     const { built, ...declaredKeys } = original;
     const labelled = Object.keys(labels).length > 0 && { labels };
     return [name, { ...others, ...declaredKeys, ...labelled, ...(built && { build: {} }) }];
@@ -213,40 +184,39 @@ export function unpinModel(model: unknown): unknown {
   return source.tenant ? withoutTenancy(declared, source.tenant) : declared;
 }
 
-type Service = z.output<typeof config>['services'][string];
-
 /**
  * A tenant's service has the label even without hooks. Otherwise its container would inherit the
  * label from the image, where it could request a privileged command.
  */
-function withPreStopLabel(service: Service, isTenant: boolean): Service {
+function withPreStopLabel(service: ProjectService, isTenant: boolean): ProjectService {
   if (!service.pre_stop?.length && !isTenant) return service;
   const hooks = JSON.stringify(unescapeDollars(service.pre_stop ?? [])).replaceAll('$', () => '$$');
   return { ...service, labels: { ...service.labels, [PRE_STOP_LABEL]: hooks } };
 }
 
-function withScaleLabel(service: Service): Service {
+function withScaleLabel(service: ProjectService): ProjectService {
   const count = service.scale ?? service.deploy?.replicas ?? 1;
   return count > 1 ? { ...service, labels: { ...service.labels, [SCALE_LABEL]: String(count) } } : service;
 }
 
-function withDependsOnLabel(service: Service): Service {
+function withDependsOnLabel(service: ProjectService): ProjectService {
   const names = Object.keys(service.depends_on ?? {}).join(',');
   return names === '' ? service : { ...service, labels: { ...service.labels, [DEPENDS_ON_LABEL]: names } };
 }
 
-function withoutLabel(service: Service, label: string): Service {
+function withoutLabel(service: ProjectService, label: string): ProjectService {
   if (service.labels?.[label] === undefined) return service;
-  const { labels: { [label]: _, ...labels } = {}, ...rest } = service;
+  const { labels: all, ...rest } = service;
+  const { [label]: _, ...labels } = all;
   return Object.keys(labels).length > 0 ? { ...rest, labels } : rest;
 }
 
-const withoutLowestPriority = <T extends object>(service: T): T =>
-  Object.fromEntries(Object.entries(service).filter(([key]) => !(key in LOWEST_PRIORITY))) as T;
+const withoutLowestPriority = (service: ProjectService): ProjectService =>
+  Object.fromEntries(Object.entries(service).filter(([key]) => !(key in LOWEST_PRIORITY)));
 
 /** Returns the tenant who owns a pinned release, or undefined for an operator's app. */
-export function tenantOfPinnedModel(model: unknown): string | undefined {
-  return config.safeParse(model).data?.[SOURCE]?.tenant?.name;
+export function tenantOfPinnedModel(model: ProjectModel | undefined): string | undefined {
+  return sourceOf(model)?.tenant?.name;
 }
 
 export interface DeclaredImage {
@@ -264,15 +234,25 @@ export interface DeclaredImage {
   pullPolicy?: string | undefined;
 }
 
-export function declaredImagesOf(model: unknown, project: string): Record<string, DeclaredImage> {
-  const { services, [SOURCE]: source } = config.parse(model);
-  const declared = Object.entries(config.parse(unpinModel(model)).services);
+export function declaredImagesOf(model: ProjectModel, project: string): Record<string, DeclaredImage> {
+  const source = sourceOf(model);
+  const declared = Object.entries(unpinModel(model).services);
   return Object.fromEntries(
     declared.map(([service, { image, build, platform, pull_policy: pullPolicy }]) => {
-      const pinned = source && service in source.images ? services[service]?.image : undefined;
+      const pinned = source && service in source.images ? model.services[service]?.image : undefined;
       const name = image ?? builtImageName(project, service);
-      const isNamed = image !== undefined;
-      return [service, { name, isNamed, isBuilt: Boolean(build), pinned, platform, pullPolicy }];
+      const isNamed = typeof image === 'string';
+      return [
+        service,
+        {
+          name,
+          isNamed,
+          isBuilt: Boolean(build),
+          pinned: pinned ?? undefined,
+          platform: platform ?? undefined,
+          pullPolicy: pullPolicy ?? undefined,
+        },
+      ];
     }),
   );
 }
@@ -281,20 +261,18 @@ export function declaredImagesOf(model: unknown, project: string): Record<string
  * Returns the image tags of a pinned release. Returns undefined if the model is not pinned, or if a
  * service without a profile has no pinned image.
  */
-export function pinnedImagesOf(model: unknown): string[] | undefined {
-  const { data } = config.safeParse(model);
-  const images = data?.[SOURCE]?.images;
-  if (data === undefined || images === undefined) return undefined;
-  const entries = Object.entries(data.services);
+export function pinnedImagesOf(model: ProjectModel | undefined): string[] | undefined {
+  const images = sourceOf(model)?.images;
+  if (model === undefined || images === undefined) return undefined;
+  const entries = Object.entries(model.services);
   if (entries.some(([name, { profiles }]) => !(name in images) && !profiles?.length)) return undefined;
-  return entries.flatMap(([name, { image }]) => (name in images && image !== undefined ? [image] : []));
+  return entries.flatMap(([name, { image }]) => (name in images && image ? [image] : []));
 }
 
 /** Returns the services without a profile, or an empty list if the release is not pinned. */
-export function servicesWithoutProfile(model: unknown): string[] {
-  const { data } = config.safeParse(model);
-  if (data?.[SOURCE] === undefined) return [];
-  return Object.entries(data.services).flatMap(([name, { profiles }]) => (profiles?.length ? [] : [name]));
+export function servicesWithoutProfile(model: ProjectModel | undefined): string[] {
+  if (model === undefined || sourceOf(model) === undefined) return [];
+  return Object.entries(model.services).flatMap(([name, { profiles }]) => (profiles?.length ? [] : [name]));
 }
 
 /**
@@ -302,15 +280,16 @@ export function servicesWithoutProfile(model: unknown): string[] {
  * @param includes selects the services
  */
 export function writableMounts(
-  model: unknown,
+  model: ProjectModel | undefined,
   includes: (service: string) => boolean = () => true,
 ): string[] | undefined {
-  const { data } = config.safeParse(model);
-  if (data?.[SOURCE] === undefined) return undefined;
-  const mounts = Object.entries(data.services).flatMap(
+  if (model === undefined || sourceOf(model) === undefined) return undefined;
+  const mounts = Object.entries(model.services).flatMap(
     ([name, { volumes }]) => (includes(name) && volumes) || [],
   );
+  // A mount that was added by hand, in short syntax, could be writable too.
+  if (mounts.some(({ type }) => !type)) return undefined;
   return mounts.flatMap(({ type, source, read_only: readOnly }) =>
-    type === 'bind' && source !== undefined && !readOnly ? [source] : [],
+    type === 'bind' && source && !readOnly ? [source] : [],
   );
 }

@@ -1,15 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
+import type { ProjectModel, ProjectNetwork } from '../../app/compose/model.ts';
 import { offlineProjectOf } from '../offline/model.ts';
-
-const attachmentSchema = z.object({ aliases: z.array(z.string()).nullish() }).nullable();
-const definitionSchema = z.looseObject({ name: z.string().nullish(), external: z.unknown().optional() });
-const modelSchema = z.object({
-  services: z
-    .record(z.string(), z.object({ networks: z.record(z.string(), attachmentSchema).nullish() }))
-    .default({}),
-  networks: z.record(z.string(), definitionSchema.nullable()).default({}),
-});
 
 /** A bridge network whose definition has nothing that only compose could apply. */
 const plainNetworkSchema = z.strictObject({
@@ -60,10 +52,10 @@ export const composeNetworkLabels = (project: string, key: string): Record<strin
 });
 
 /** Returns the networks that the services of a model use, except those with a variable in their name. */
-export function declaredNetworksOf(model: unknown, project: string): DeclaredNetwork[] {
-  const { services = {}, networks = {} } = modelSchema.safeParse(model).data ?? {};
+export function declaredNetworksOf(model: ProjectModel | undefined, project: string): DeclaredNetwork[] {
+  const { services = {}, networks } = model ?? {};
   const offlineNetwork = offlineProjectOf(model)?.network;
-  return Object.entries(networks).flatMap(([key, definition]) => {
+  return Object.entries(networks ?? {}).flatMap(([key, definition]) => {
     const members = new Map(
       Object.entries(services)
         .filter(([, service]) => Object.hasOwn(service.networks ?? {}, key))
@@ -77,10 +69,10 @@ export function declaredNetworksOf(model: unknown, project: string): DeclaredNet
 }
 
 /** Returns the networks of a model that covey can create in place of compose. */
-export const plainNetworksOf = (model: unknown, project: string): PlainNetwork[] =>
+export const plainNetworksOf = (model: ProjectModel | undefined, project: string): PlainNetwork[] =>
   declaredNetworksOf(model, project).flatMap(({ plain }) => plain ?? []);
 
-function toPlainNetwork(definition: unknown, project: string, key: string): PlainNetwork | undefined {
+function toPlainNetwork(definition: ProjectNetwork, project: string, key: string): PlainNetwork | undefined {
   const { data } = plainNetworkSchema.safeParse(definition);
   // With "$", a label or an option is still to be interpolated.
   if (data === undefined || JSON.stringify(data).includes('$')) return undefined;

@@ -1,3 +1,4 @@
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { withoutAppliedSettings } from '../../app/settings/apply.ts';
 import { MINUTE_MS } from '../../lib/durations.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
@@ -31,7 +32,7 @@ export function openPlainRelease(
     },
   };
 
-  async function toOwnModel(loaded: unknown): Promise<unknown> {
+  async function toOwnModel(loaded: ProjectModel): Promise<ProjectModel> {
     const model = withoutAppliedSettings(loaded);
     const preview = (await isPinnedRelease(dir)) ? undefined : await readPreviewMarker(dir);
     return preview ? toPreviewModel(model, { ...preview, project, dir }) : model;

@@ -1,13 +1,13 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
 import { hostSitePortsOf, ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import { joinClusterNetwork, joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
-import { PREVIEW_NOTES, type PreviewModel, type PreviewNotes, previewModelSchema } from '../preview/model.ts';
+import { PREVIEW_NOTES, type PreviewNotes } from '../preview/model.ts';
 import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
 import { withOneInternalNetwork } from '../preview/offline.ts';
 import {
@@ -69,10 +69,10 @@ export async function readPreviewMarker(dir: string): Promise<PreviewMarker | un
  * isolated is left out and reported under `PREVIEW_NOTES`, where `checkPreview` finds it.
  */
 export function toPreviewModel(
-  appModel: unknown,
+  appModel: ProjectModel,
   { hosts, offline, isRehearsal, project, dir }: PreviewMarker & { project: string; dir: string },
-): unknown {
-  const declared = withoutHostSites(previewModelSchema.parse(appModel), project);
+): ProjectModel {
+  const declared = withoutHostSites(appModel, project);
   const { model, names } = withoutLiveNames(declared);
   const replaceHosts = hostReplacer(hosts);
   const rename: KeyRule = (value) => mapModelStrings(value, replaceHosts);
@@ -100,7 +100,7 @@ export function toPreviewModel(
   });
   const report = { warnings: [], refusals: [] };
   const use = isRehearsal ? 'copy' : 'preview';
-  const isolated = previewModelSchema.parse(rule(model, { ...report, use, path: '' }));
+  const isolated = rule(model, { ...report, use, path: '' }) as ProjectModel;
   for (const { environment } of Object.values(isolated.services)) delete environment?.HAPROXY;
   const liveNames = Object.values(declared.services).flatMap(({ container_name: name }) => name ?? []);
   for (const kind of ['networks', 'volumes'] as const) {
@@ -130,16 +130,16 @@ export function toPreviewModel(
 }
 
 /** Moves the services with a domain off the host network, where their ports belong to the live app. */
-function withoutHostSites(declared: PreviewModel, project: string): PreviewModel {
+function withoutHostSites(declared: ProjectModel, project: string): ProjectModel {
   const names = Object.keys(declared.services).filter((name) => hostSitePortsOf(declared, name).length > 0);
   if (names.length === 0) return declared;
-  const model = projectModelSchema.parse(declared);
+  const model = structuredClone(declared);
   for (const [name, service] of Object.entries(model.services)) {
     if (!names.includes(name)) continue;
     joinDefaultNetwork(model, service, project);
     joinClusterNetwork(model, service);
   }
-  return previewModelSchema.parse(model);
+  return model;
 }
 
 /** A preview has its own domains, and opens no ports. */
@@ -177,7 +177,7 @@ const volumeRule = allowList({
 });
 
 /** Host paths that the live app writes to, by a bind mount or by a volume's `device`. */
-function writtenPaths({ services, volumes }: PreviewModel): string[] {
+function writtenPaths({ services, volumes }: ProjectModel): string[] {
   const mounts = Object.values(services).flatMap((service) => service.volumes ?? []);
   return [
     ...mounts.map(({ type, source, read_only: readOnly }) => type === 'bind' && !readOnly && source),
@@ -186,7 +186,7 @@ function writtenPaths({ services, volumes }: PreviewModel): string[] {
 }
 
 /** Ports that containers can reach on the nodes: published ones, those of host sites, and HAPROXY's. */
-function openPorts(model: PreviewModel): PreviewNotes['ports'] {
+function openPorts(model: ProjectModel): PreviewNotes['ports'] {
   return Object.entries(model.services).flatMap(([service, { ports }]) => {
     const published = (ports ?? []).filter(({ host_ip: address }) => !/^(127\.|::1$)/.test(address ?? ''));
     const binds = routesOf(model, service, 'HAPROXY')

@@ -38,30 +38,15 @@ export async function findComposeFile(dir: string): Promise<string> {
   });
 }
 
-const resources = z.record(z.string(), z.unknown()).nullish();
-const modelSchema = z.looseObject({
-  services: z.record(
-    z.string(),
-    z.looseObject({
-      depends_on: z.unknown().optional(),
-      networks: resources,
-      volumes: z.array(z.looseObject({ source: z.string().nullish() })).nullish(),
-    }),
-  ),
-  networks: resources,
-  volumes: resources,
-});
-
 /**
  * Returns the model with only these services and the networks and volumes that they use. Compose
  * would otherwise create all volumes in the file.
  */
-export function selectServices(config: unknown, services: readonly string[]): unknown {
-  const model = modelSchema.parse(config);
+export function selectServices(model: ProjectModel, services: readonly string[]): ProjectModel {
   const selected = Object.entries(model.services).filter(([name]) => services.includes(name));
   const volumes = selected.flatMap(([, service]) => service.volumes ?? []).map(({ source }) => source);
   const networks = selected.flatMap(([, service]) => Object.keys(service.networks ?? {}));
-  const pick = (declared: z.output<typeof resources>, names: readonly unknown[]) =>
+  const pick = <T>(declared: Record<string, T> | null | undefined, names: readonly unknown[]) =>
     Object.fromEntries(Object.entries(declared ?? {}).filter(([name]) => names.includes(name)));
   return {
     ...model,
@@ -75,8 +60,10 @@ export function selectServices(config: unknown, services: readonly string[]): un
  * Sets `pull_policy: always` on all services. Other policies let compose use a local image.
  * @param digests image name -> the digest to add to it
  */
-export function withPullAlways(config: unknown, digests: Readonly<Record<string, string>> = {}): unknown {
-  const model = modelSchema.parse(config);
+export function withPullAlways(
+  model: ProjectModel,
+  digests: Readonly<Record<string, string>> = {},
+): ProjectModel {
   const services = Object.entries(model.services).map(([name, service]) => {
     const image = String(service.image);
     const pinned = Object.hasOwn(digests, image) && { image: `${image}@${digests[image]}` };
@@ -175,7 +162,7 @@ export const VALUES_LINK = 'covey.values.yml';
  * Writes the pinned compose file, which both covey and a manual `docker compose` then use.
  * Errors: as `writeCoveyEnvLines`.
  */
-export async function writePinnedModel(dir: string, project: string, config: unknown): Promise<void> {
+export async function writePinnedModel(dir: string, project: string, config: ProjectModel): Promise<void> {
   const text = `${PINNED_FILE_HEADER}${serializeModel(config, 2)}\n`;
   await writeIfChanged(path.join(dir, PINNED_FILE), text, { sync: true });
   await writeCoveyEnvLines(dir, project);
@@ -188,6 +175,15 @@ export async function writePinnedModel(dir: string, project: string, config: unk
 export async function readPinnedModel(dir: string): Promise<ProjectModel | undefined> {
   const text = (await readIfExists(path.join(dir, PINNED_FILE))) ?? '';
   return readJson(text.replace(/^#.*\n/gm, ''), storedModelSchema);
+}
+
+/** Like `readPinnedModel`, for a release that must be pinned. Errors: `invalid`. */
+export async function requirePinnedModel(dir: string): Promise<ProjectModel> {
+  const model = await readPinnedModel(dir);
+  if (model) return model;
+  throw new CoveyError('invalid', `Cannot read ${PINNED_FILE} in ${dir}: it is missing or was edited.`, {
+    hint: 'Deploy the app again.',
+  });
 }
 
 /**

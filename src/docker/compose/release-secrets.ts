@@ -1,3 +1,4 @@
+import type { ProjectModel } from '../../app/compose/model.ts';
 import {
   type SecretConsumer,
   type SecretFile,
@@ -18,11 +19,11 @@ import {
  * only if the app has a stored secret of that name.
  */
 export async function withSecretsAsFiles(
-  model: unknown,
+  model: ProjectModel,
   release: SecretConsumer,
   { directory: dir, findStored }: SecretFiles,
   signal: AbortSignal | undefined,
-): Promise<unknown> {
+): Promise<ProjectModel> {
   const location = { directory: dir, project: release.project };
   const valueless = valuelessVariables(model);
   const names = valueless.length === 0 ? [] : await findStored(release, valueless, signal);
@@ -30,11 +31,11 @@ export async function withSecretsAsFiles(
 }
 
 /** Reverses `withSecretsAsFiles`, and returns the model that the repository declares. */
-export const withoutSecretsAsFiles = (model: unknown): unknown =>
+export const withoutSecretsAsFiles = (model: ProjectModel): ProjectModel =>
   withoutVariableFiles(withoutSecretFiles(model));
 
 /** Returns the files that must exist before the containers of a pinned release start. */
-export const requiredSecretFiles = (model: unknown): SecretFile[] => [
+export const requiredSecretFiles = (model: ProjectModel | undefined): SecretFile[] => [
   ...secretFilesOf(model),
   ...variableFilesOf(model),
 ];

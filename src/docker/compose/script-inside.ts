@@ -1,18 +1,17 @@
 import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-const extension = z.looseObject({
-  'x-covey': z.looseObject({ scripts: z.string().nullish() }).nullish(),
-  services: z.record(z.string(), z.looseObject({ profiles: z.array(z.string()).nullish() })).default({}),
-});
+const extensionSchema = z.looseObject({ scripts: z.string().nullish() }).nullish();
 
 /**
  * Returns the service in whose container a tenant's scripts run. The model may be pinned or not.
  * Errors: `invalid` if the service cannot be determined.
  */
-export function findScriptService(model: unknown): string {
-  const { 'x-covey': settings, services } = extension.parse(model);
+export function findScriptService(model: ProjectModel): string {
+  const { services } = model;
+  const settings = extensionSchema.parse(model['x-covey']);
   const running = Object.keys(services).filter((name) => !services[name]?.profiles?.length);
   const configured = settings?.scripts;
   if (configured && running.includes(configured)) return configured;

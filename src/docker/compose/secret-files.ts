@@ -1,4 +1,10 @@
 import { z } from 'zod';
+import {
+  fileSourceSchema,
+  type ProjectModel,
+  type SourceReference,
+  sourceReferenceSchema,
+} from '../../app/compose/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { SECRET_NAME } from '../../lib/input-rules.ts';
 
@@ -48,40 +54,11 @@ export interface SecretFiles {
   ): Promise<T>;
 }
 
-const number = z.union([z.string(), z.number()]).nullish();
-export const secretReference = z.looseObject({
-  source: z.string(),
-  target: z.string().nullish(),
-  uid: number,
-  gid: number,
-  /** A number or a string of octal digits, depending on the compose version. */
-  mode: number,
-});
-type SecretReference = z.output<typeof secretReference>;
-
-const declared = z.looseObject({ external: z.boolean().nullish(), name: z.string().nullish() });
-
-const mount = z.looseObject({ source: z.string().nullish() });
-
-const service = z.looseObject({
-  secrets: z.array(secretReference).nullish(),
-  volumes: z.array(mount).nullish(),
-  profiles: z.array(z.string()).nullish(),
-});
-
-const config = z.looseObject({
-  services: z.record(z.string(), service).default({}),
-  secrets: z.record(z.string(), declared).nullish(),
-  [SECRETS_KEY]: z
-    .object({
-      files: z.array(secretFileSchema),
-      /**
-       * The original declarations: the external secrets, and the `secrets` list of each service.
-       */
-      secrets: z.record(z.string(), declared),
-      services: z.record(z.string(), z.array(secretReference)),
-    })
-    .optional(),
+const recordedSchema = z.object({
+  files: z.array(secretFileSchema),
+  /** The original declarations: the external secrets, and the `secrets` list of each service. */
+  secrets: z.record(z.string(), fileSourceSchema),
+  services: z.record(z.string(), z.array(sourceReferenceSchema)),
 });
 
 /**
@@ -90,15 +67,15 @@ const config = z.looseObject({
  * start the container instead of creating a directory in its place.
  */
 export function withSecretFiles(
-  model: unknown,
+  model: ProjectModel,
   { directory: dir, project }: { directory: string; project: string },
-) {
-  const { services, secrets, ...rest } = config.parse(model);
-  const external = Object.entries(secrets ?? {}).filter(([, each]) => each.external);
+): ProjectModel {
+  const { services, secrets, ...rest } = model;
+  const external = Object.entries(secrets ?? {}).filter(([, each]) => each?.external);
   if (external.length === 0) return model;
-  const names = new Map(external.map(([key, { name }]) => [key, name ?? key]));
+  const names = new Map(external.map(([key, each]) => [key, each?.name ?? key]));
   const files = new Map<string, SecretFile>();
-  const originalReferences: Record<string, SecretReference[]> = {};
+  const originalReferences: Record<string, SourceReference[]> = {};
   const changedServices = Object.entries(services).map(([key, each]) => {
     const references = each.secrets ?? [];
     const externalReferences = references.filter(({ source }) => names.has(source));
@@ -135,10 +112,10 @@ export function withSecretFiles(
 }
 
 /** Reverses `withSecretFiles`. Any other model is returned unchanged. */
-export function withoutSecretFiles(model: unknown): unknown {
-  const { data } = config.safeParse(model);
-  if (data?.[SECRETS_KEY] === undefined) return model;
-  const { services, secrets, [SECRETS_KEY]: recorded, ...rest } = data;
+export function withoutSecretFiles(model: ProjectModel): ProjectModel {
+  const { services, secrets, [SECRETS_KEY]: stored, ...rest } = model;
+  const recorded = recordedSchema.safeParse(stored).data;
+  if (recorded === undefined) return model;
   const paths = recorded.files.map(({ path }) => path);
   const changedServices = Object.entries(services).map(([key, each]) => {
     const originalReferences = recorded.services[key];
@@ -165,11 +142,11 @@ export function withoutSecretFiles(model: unknown): unknown {
 }
 
 /** Returns the secret files that must exist before the containers of a pinned release start. */
-export function secretFilesOf(model: unknown): SecretFile[] {
-  return config.safeParse(model).data?.[SECRETS_KEY]?.files ?? [];
+export function secretFilesOf(model: ProjectModel | undefined): SecretFile[] {
+  return recordedSchema.safeParse(model?.[SECRETS_KEY]).data?.files ?? [];
 }
 
-function fileOf(reference: SecretReference, name: string, dir: string): Omit<SecretFile, 'optional'> {
+function fileOf(reference: SourceReference, name: string, dir: string): Omit<SecretFile, 'optional'> {
   // The name becomes a file name.
   if (!SECRET_NAME.test(name))
     throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid secret name.`, {
@@ -186,8 +163,8 @@ export function secretOwnership({
   uid,
   gid,
   mode,
-}: SecretReference): Pick<SecretFile, 'uid' | 'gid' | 'mode'> {
-  const id = (value: z.output<typeof number>, key: string) => {
+}: SourceReference): Pick<SecretFile, 'uid' | 'gid' | 'mode'> {
+  const id = (value: SourceReference['uid'], key: string) => {
     if (/^\d{1,9}$/.test(`${value ?? 0}`)) return Number(value ?? 0);
     throw new CoveyError('invalid', `The \`${key}\` of secret ${source} must be a number, not "${value}".`);
   };
@@ -200,7 +177,7 @@ export function secretOwnership({
 }
 
 /** Returns the path in the container. A relative target is a file in `/run/secrets`. */
-export function secretTargetOf({ source, target }: SecretReference): string {
+export function secretTargetOf({ source, target }: SourceReference): string {
   const path = target || source;
   return path.startsWith('/') ? path : `/run/secrets/${path}`;
 }

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { chmod, chown, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { ifExists } from '../../lib/files.ts';
 import { tenantOfPinnedModel } from './pinned.ts';
 import { readPinnedModel, writePinnedModel } from './release-files.ts';
@@ -43,7 +44,7 @@ export async function refreshSecretVariables(
 
 /** The secrets with which a release's containers were started. They exist only in memory. */
 export interface SavedSecrets {
-  pinned: unknown;
+  pinned: ProjectModel;
   files: { file: SecretFile; content: Buffer }[];
 }
 

@@ -1,34 +1,22 @@
 import { z } from 'zod';
+import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 import { type SecretFile, secretFileSchema } from './secret-files.ts';
 
 /** The key in a pinned file that lists the secret variables of each service, and their files. */
 const VARIABLES_KEY = 'x-covey-variables';
 
-const config = z.looseObject({
-  services: z
-    .record(
-      z.string(),
-      z.looseObject({
-        environment: z.record(z.string(), z.unknown()).nullish(),
-        env_file: z.unknown().optional(),
-        profiles: z.array(z.string()).nullish(),
-      }),
-    )
-    .default({}),
-  [VARIABLES_KEY]: z
-    .object({ files: z.array(secretFileSchema), services: z.record(z.string(), z.array(z.string())) })
-    .optional(),
+const recordedSchema = z.object({
+  files: z.array(secretFileSchema),
+  services: z.record(z.string(), z.array(z.string())),
 });
 
 /** Returns the variables that services declare without a value (`NAME:`). */
-export function valuelessVariables(model: unknown): string[] {
-  const all = Object.values(config.parse(model).services).flatMap(({ environment }) =>
-    valuelessIn(environment),
-  );
+export function valuelessVariables(model: ProjectModel): string[] {
+  const all = Object.values(model.services).flatMap(({ environment }) => valuelessIn(environment));
   return [...new Set(all)];
 }
 
-const valuelessIn = (environment: Record<string, unknown> | null | undefined): string[] =>
+const valuelessIn = (environment: ProjectService['environment']): string[] =>
   Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [name] : []));
 
 /**
@@ -37,11 +25,11 @@ const valuelessIn = (environment: Record<string, unknown> | null | undefined): s
  * container and shows them.
  */
 export function withVariableFiles(
-  model: unknown,
+  model: ProjectModel,
   { directory: dir, project, names }: { directory: string; project: string; names: readonly string[] },
-): unknown {
+): ProjectModel {
   if (names.length === 0) return model;
-  const { services, ...rest } = config.parse(model);
+  const { services, ...rest } = model;
   const files = new Map<string, SecretFile>();
   const namesByService: Record<string, string[]> = {};
   const changedServices = Object.entries(services).map(([key, each]) => {
@@ -67,10 +55,10 @@ export function withVariableFiles(
 }
 
 /** Reverses `withVariableFiles`, and removes the values that compose has read from the files. */
-export function withoutVariableFiles(model: unknown): unknown {
-  const { data } = config.safeParse(model);
-  if (data?.[VARIABLES_KEY] === undefined) return model;
-  const { services, [VARIABLES_KEY]: recorded, ...rest } = data;
+export function withoutVariableFiles(model: ProjectModel): ProjectModel {
+  const { services, [VARIABLES_KEY]: stored, ...rest } = model;
+  const recorded = recordedSchema.safeParse(stored).data;
+  if (recorded === undefined) return model;
   const changedServices = Object.entries(services).map(([key, each]) => {
     const secretNames = recorded.services[key];
     if (secretNames === undefined) return [key, each];
@@ -81,8 +69,8 @@ export function withoutVariableFiles(model: unknown): unknown {
   return { ...rest, services: Object.fromEntries(changedServices) };
 }
 
-export function variableFilesOf(model: unknown): SecretFile[] {
-  return config.safeParse(model).data?.[VARIABLES_KEY]?.files ?? [];
+export function variableFilesOf(model: ProjectModel | undefined): SecretFile[] {
+  return recordedSchema.safeParse(model?.[VARIABLES_KEY]).data?.files ?? [];
 }
 
 /** Returns an env file line that compose parses as exactly this value. */

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { z } from 'zod';
+import { extraHostsOf, type ProjectBuild, type ProjectModel } from '../../app/compose/model.ts';
 import { type CommandOptions, runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withTemporaryDirectory } from '../../lib/files.ts';
@@ -16,35 +16,6 @@ const SOURCE_POLICY = {
     selector: { identifier },
   })),
 };
-
-const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
-const scalarMap = z.record(z.string(), scalar.nullable()).nullish();
-
-/** The `build` keys that a tenant may use, as `docker compose config` prints them. */
-const build = z.looseObject({
-  context: z.string(),
-  dockerfile: z.string().nullish(),
-  dockerfile_inline: z.string().nullish(),
-  args: scalarMap,
-  labels: scalarMap,
-  additional_contexts: scalarMap,
-  extra_hosts: z.array(z.string()).nullish(),
-  network: z.string().nullish(),
-  no_cache: z.boolean().nullish(),
-  platforms: z.array(z.string()).nullish(),
-  provenance: scalar.nullish(),
-  sbom: scalar.nullish(),
-  secrets: z.array(z.looseObject({ source: z.string(), target: z.string().nullish() })).nullish(),
-  shm_size: scalar.nullish(),
-  target: z.string().nullish(),
-  ulimits: z
-    .record(z.string(), z.union([z.number(), z.looseObject({ soft: z.number(), hard: z.number() })]))
-    .nullish(),
-});
-
-const config = z.looseObject({
-  secrets: z.record(z.string(), z.looseObject({ file: z.string().nullish() }).nullable()).nullish(),
-});
 
 /** Quotes each field, so that a comma in a value does not end the field. */
 const csv = (...fields: string[]) => fields.map((field) => `"${field.replaceAll('"', '""')}"`).join(',');
@@ -75,11 +46,13 @@ export interface StrictBuild {
  * pulls images from registries and has its own caches.
  * @param model the compose model, with `$` not doubled
  */
-export function strictBuildCommand(model: unknown, { project, service, name, cgroup }: StrictBuild) {
-  const { services, secrets } = config.parse(model);
-  const declared = build.parse((services as Record<string, { build: unknown }>)[service]?.build);
-  const option = (flag: string, value: string | null | undefined) => (value ? [`--${flag}=${value}`] : []);
-  const pairs = (flag: string, values: z.output<typeof scalarMap>) =>
+export function strictBuildCommand(model: ProjectModel, { project, service, name, cgroup }: StrictBuild) {
+  const { services, secrets } = model;
+  const declared = services[service]?.build;
+  if (!declared?.context) throw new CoveyError('internal', `Service ${service} has no build context.`);
+  const option = (flag: string, value: string | number | boolean | null | undefined) =>
+    `${value ?? ''}` === '' ? [] : [`--${flag}=${value}`];
+  const pairs = (flag: string, values: ProjectBuild['args']) =>
     Object.entries(values ?? {}).map(
       ([key, value]) => `--${flag}=${value === null ? key : `${key}=${value}`}`,
     );
@@ -99,13 +72,13 @@ export function strictBuildCommand(model: unknown, { project, service, name, cgr
     ...pairs('label', labels),
     ...pairs('build-context', declared.additional_contexts),
     // Compose prints NAME=ADDRESS.
-    ...(declared.extra_hosts ?? []).map((host) => `--add-host=${host.replace('=', ':')}`),
+    ...extraHostsOf(declared).map((host) => `--add-host=${host.replace('=', ':')}`),
     ...(declared.secrets ?? []).map(
       ({ source, target }) =>
         `--secret=${csv('type=file', `id=${target || source}`, `src=${fileOf(source, secrets?.[source])}`)}`,
     ),
     ...Object.entries(declared.ulimits ?? {}).map(([key, limit]) =>
-      typeof limit === 'number' ? `--ulimit=${key}=${limit}` : `--ulimit=${key}=${limit.soft}:${limit.hard}`,
+      typeof limit === 'object' ? `--ulimit=${key}=${limit.soft}:${limit.hard}` : `--ulimit=${key}=${limit}`,
     ),
     ...option('network', declared.network),
     ...option('platform', declared.platforms?.join(',')),
@@ -124,7 +97,7 @@ export function strictBuildCommand(model: unknown, { project, service, name, cgr
  * its own directories.
  */
 export async function buildStrictly(
-  model: unknown,
+  model: ProjectModel,
   builds: readonly StrictBuild[],
   options: CommandOptions,
   buildx = 'docker-buildx',

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
 import { serviceLimitsOf } from '../../access/service-limits.ts';
+import type { ProjectModel, ProjectNetwork, ProjectService } from '../../app/compose/model.ts';
 import { ROUTES_KEY } from '../../app/definition/service-routes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
@@ -33,61 +34,18 @@ const BRIDGE_NAME_OPTION = 'com.docker.network.bridge.name';
 export const tenantBridgeName = (network: string): string =>
   `cvt-${createHash('sha256').update(network).digest('hex').slice(0, 8)}`;
 
-const amount = z.union([z.string(), z.number()]).nullish();
-const texts = z.array(z.string()).nullish();
-
 /** The service keys that `withTenancy` replaces in the pinned file. */
-const replacedShape = {
-  cpus: amount,
-  mem_limit: amount,
-  mem_reservation: amount,
-  memswap_limit: amount,
-  pids_limit: amount,
-  deploy: z
-    .looseObject({
-      resources: z
-        .looseObject({
-          limits: z.looseObject({ cpus: amount, memory: amount, pids: amount }).nullish(),
-          reservations: z.looseObject({ memory: amount }).nullish(),
-        })
-        .nullish(),
-    })
-    .nullish(),
-  security_opt: texts,
-  cap_drop: texts,
-  logging: z.unknown().optional(),
-  runtime: z.string().nullish(),
-};
-const REPLACED_KEYS: readonly string[] = Object.keys(replacedShape);
-
-const service = z.looseObject({
-  ...replacedShape,
-  container_name: z.string().nullish(),
-  hostname: z.string().nullish(),
-  network_mode: z.string().nullish(),
-  networks: z.record(z.string(), z.looseObject({ aliases: texts }).nullable()).nullish(),
-});
-type Service = z.output<typeof service>;
-
-const network = z.looseObject({
-  name: z.string().nullish(),
-  external: z.boolean().nullish(),
-  driver: z.string().nullish(),
-  driver_opts: z.looseObject({}).nullish(),
-});
-
-const config = z.looseObject({
-  name: z.string().default(''),
-  services: z.record(z.string(), service).default({}),
-  networks: z.record(z.string(), network.nullable()).nullish(),
-});
+const REPLACED_KEYS: readonly string[] = [
+  ...['cpus', 'mem_limit', 'mem_reservation', 'memswap_limit', 'pids_limit', 'deploy'],
+  ...['security_opt', 'cap_drop', 'logging', 'runtime'],
+];
 
 /** The declared values that `withTenancy` replaced. Compose prints null for an empty value. */
 export const tenancySourceSchema = z.object({
   name: z.string(),
   services: z.record(z.string(), z.looseObject({}).nullable()).nullish(),
   /** The keys of the networks that were replaced with the tenant's network. */
-  networks: texts,
+  networks: z.array(z.string()).nullish(),
 });
 
 /**
@@ -97,17 +55,18 @@ export const tenancySourceSchema = z.object({
  * impersonate another app or host.
  */
 export function withTenancy(
-  model: unknown,
+  model: ProjectModel,
   { name: tenant, runtime }: TenantRunSettings,
-): { config: unknown; before: z.input<typeof tenancySourceSchema> } {
-  const { services, networks, ...rest } = config.parse(model);
+): { config: ProjectModel; before: z.input<typeof tenancySourceSchema> } {
+  const { services, networks, ...rest } = model;
+  const project = model.name ?? '';
   const sharedKeys = Object.entries(networks ?? {}).flatMap(([key, each]) =>
     (each?.name ?? key) === CLUSTER_NETWORK ? [key] : [],
   );
   const entries = Object.entries(services);
   rejectForeignNetworks([
     ...Object.entries(networks ?? {}).flatMap(([key, each]) =>
-      sharedKeys.includes(key) || isPrivateNetwork(rest.name, each) ? [] : [key],
+      sharedKeys.includes(key) || isPrivateNetwork(project, each) ? [] : [key],
     ),
     ...entries.flatMap(([name, { network_mode: mode }]) =>
       typeof mode !== 'string' || mode === 'none' || mode.startsWith('service:')
@@ -115,11 +74,11 @@ export function withTenancy(
         : [`${mode} (service ${name})`],
     ),
   ]);
-  const nameScope = { project: rest.name, sharedKeys, hasGeneratedRoutes: ROUTES_KEY in rest };
+  const nameScope = { project, sharedKeys, hasGeneratedRoutes: ROUTES_KEY in rest };
   rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(name, each, nameScope)));
   const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
     if (sharedKeys.includes(key)) return [key, { ...each, name: tenantNetworkOf(tenant) }];
-    const bridge = tenantBridgeName(each?.name ?? `${rest.name}_${key}`);
+    const bridge = tenantBridgeName(each?.name ?? `${project}_${key}`);
     return [key, { ...each, driver_opts: { [BRIDGE_NAME_OPTION]: bridge } }];
   });
   return {
@@ -137,8 +96,11 @@ export function withTenancy(
 }
 
 /** Reverses `withTenancy`, and returns the model that the repository declares. */
-export function withoutTenancy<T extends object>(model: T, source: z.output<typeof tenancySourceSchema>): T {
-  const { services, networks } = config.parse(model);
+export function withoutTenancy(
+  model: ProjectModel,
+  source: z.output<typeof tenancySourceSchema>,
+): ProjectModel {
+  const { services, networks } = model;
   const declared = Object.entries(services).map(([name, each]) => {
     const others = Object.entries(each).filter(([key]) => !REPLACED_KEYS.includes(key));
     return [name, { ...Object.fromEntries(others), ...source.services?.[name] }];
@@ -155,7 +117,7 @@ export function withoutTenancy<T extends object>(model: T, source: z.output<type
   };
 }
 
-function replacedValuesOf(service: Service): Record<string, unknown> {
+function replacedValuesOf(service: ProjectService): Record<string, unknown> {
   return Object.fromEntries(Object.entries(service).filter(([key]) => REPLACED_KEYS.includes(key)));
 }
 
@@ -163,7 +125,7 @@ function replacedValuesOf(service: Service): Record<string, unknown> {
  * Applies a tenant's limits to a service. Drops memory reservations, because Docker rejects one
  * that exceeds the limit, and does so only when the container starts.
  */
-function withLimits(declared: Service, runtime: string | undefined): object {
+function withLimits(declared: ProjectService, runtime: string | undefined): ProjectService {
   const { logging: _, mem_reservation: __, ...service } = declared;
   const { deploy, security_opt: security, cap_drop: dropped } = service;
   const { limits: _limits, reservations, ...others } = deploy?.resources ?? {};
@@ -192,7 +154,7 @@ function withLimits(declared: Service, runtime: string | undefined): object {
  * Whether compose creates the network for this app only. Compose reuses any existing network of the
  * same name, and a driver or its options could give access to the host's networks.
  */
-function isPrivateNetwork(project: string, declared: z.output<typeof network> | null): boolean {
+function isPrivateNetwork(project: string, declared: ProjectNetwork | null): boolean {
   const { name: customName, external, driver, driver_opts: options } = declared ?? {};
   const isPlain = (driver ?? 'bridge') === 'bridge' && Object.keys(options ?? {}).length === 0;
   return (
@@ -225,7 +187,7 @@ const ANY_CONTAINER_NAME = /^([a-z\d]+)-.+-\d+$/;
  */
 function shadowingNames(
   name: string,
-  service: Service,
+  service: ProjectService,
   {
     project,
     sharedKeys,

@@ -1,5 +1,5 @@
 import type Docker from 'dockerode';
-import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
 
 /** The cap on timeouts derived from an app's settings. Timers overflow after 24 days. */
 const MAX_TIMEOUT_MS = 20 * 86_400_000;
@@ -49,31 +49,13 @@ function worstCaseHealthMs(settings: {
   return Math.min(MAX_TIMEOUT_MS, 1_000 * (settings.start + timeout + retries * (interval + timeout)));
 }
 
-const duration = z.string().nullish();
-const healthchecks = z.looseObject({
-  services: z.record(
-    z.string(),
-    z.looseObject({
-      healthcheck: z
-        .looseObject({
-          interval: duration,
-          timeout: duration,
-          start_period: duration,
-          retries: z.number().nullish(),
-          disable: z.boolean().nullish(),
-        })
-        .nullish(),
-    }),
-  ),
-});
-
 /** Returns how long a start of a release may take, including the waits for its dependencies. */
-export const startTimeoutMs = (config: unknown): number => 15 * 60_000 + totalHealthTimeoutMs(config);
+export const startTimeoutMs = (config: ProjectModel | undefined): number =>
+  15 * 60_000 + totalHealthTimeoutMs(config);
 
 /** Returns how long compose may wait for healthy services if it starts them one after another. */
-export function totalHealthTimeoutMs(config: unknown): number {
-  const { data } = healthchecks.safeParse(config);
-  const services = Object.values(data?.services ?? {});
+export function totalHealthTimeoutMs(config: ProjectModel | undefined): number {
+  const services = Object.values(config?.services ?? {});
   let sum = 0;
   for (const { healthcheck: check } of services) {
     if (!check || check.disable) continue;
@@ -81,7 +63,7 @@ export function totalHealthTimeoutMs(config: unknown): number {
       start: parseDurationSeconds(check.start_period),
       interval: parseDurationSeconds(check.interval),
       timeout: parseDurationSeconds(check.timeout),
-      retries: check.retries ?? 0,
+      retries: Number(check.retries ?? 0),
     });
   }
   return Math.min(MAX_TIMEOUT_MS, sum);

@@ -1,5 +1,5 @@
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { unescapeText } from '../../app/definition/model-text.ts';
-import { type ProjectModel, projectModelSchema } from '../../app/settings/model.ts';
 import { optionalBuildsOf, withoutBuilds } from '../../app/settings/prebuilt-images.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -8,13 +8,12 @@ import { missingFileProblems, type ViewedSource } from './settings/source-facts.
 /**
  * Removes each `build` whose files are not in the source, if the service can run its `image` instead.
  * Compose reads those files only if it has to build.
- * @param viewed the model with the paths of the view
+ * @param model the model with the paths of the view
  */
 export async function withoutUnavailableBuilds(
-  viewed: unknown,
+  model: ProjectModel,
   source: ViewedSource,
 ): Promise<{ model: ProjectModel; warnings: Problem[] }> {
-  const model = projectModelSchema.parse(viewed);
   const warnings = new Map<string, Problem>();
   for (const name of optionalBuildsOf(model)) {
     const { image, build } = model.services[name] ?? {};

@@ -8,7 +8,7 @@ import {
   loginDirectoryOf,
   tenantLoginEnv,
 } from '../compose/compose.ts';
-import { parseModel } from '../compose/model.ts';
+import { parseConfigOutput } from '../compose/model.ts';
 import type { DockerCallOptions } from '../docker-call.ts';
 import { hasManifest } from './registry-api/has-manifest.ts';
 
@@ -55,7 +55,7 @@ export function createRegistry(settings: ComposeSettings): ImageRegistry {
       };
       try {
         const { stdout } = await docker(['compose', ...file, 'config', ...flags], tenant, runOptions);
-        const reference = resolvedSchema.safeParse(parseModel(stdout)).data?.services.image.image;
+        const reference = resolvedSchema.safeParse(parseConfigOutput(stdout)).data?.services.image.image;
         if (reference) return reference.slice(reference.lastIndexOf('@') + 1);
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);

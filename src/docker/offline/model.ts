@@ -1,6 +1,8 @@
 // The part of a compose model that takes the outbound network away from an isolated copy or a preview.
+
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
+import type { ProjectModel, ProjectNetwork } from '../../app/compose/model.ts';
 import { type AllowedHost, allowedHostSchema } from '../../app/definition/allowed-hosts.ts';
 
 /** The key in a pinned file that describes the network to create before the project starts. */
@@ -19,8 +21,8 @@ const offlineProjectSchema = z.object({
 export type OfflineProject = z.output<typeof offlineProjectSchema>;
 
 /** Returns undefined if the pinned model has an outbound network. */
-export const offlineProjectOf = (pinned: unknown): OfflineProject | undefined =>
-  offlineProjectSchema.optional().parse(Object(pinned)[OFFLINE_KEY]);
+export const offlineProjectOf = (pinned: ProjectModel | undefined): OfflineProject | undefined =>
+  offlineProjectSchema.optional().parse(pinned?.[OFFLINE_KEY]);
 
 const digest = (text: string, length: number): string =>
   createHash('sha256').update(text).digest('hex').slice(0, length);
@@ -31,7 +33,7 @@ export const OFFLINE_BRIDGE_PREFIX = 'cvt-off';
 export const offlineBridgeName = (network: string): string => `${OFFLINE_BRIDGE_PREFIX}${digest(network, 8)}`;
 
 /** Returns the network's entry in a compose model. Compose applies it only if covey has not created it. */
-export const offlineNetworkDefinition = (network: string): object => ({
+export const offlineNetworkDefinition = (network: string): ProjectNetwork => ({
   name: network,
   internal: true,
   driver_opts: { 'com.docker.network.bridge.name': offlineBridgeName(network) },

@@ -1,4 +1,5 @@
-import type { PreviewModel, PreviewNotes } from './model.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
+import type { PreviewNotes } from './model.ts';
 
 /** A server that a setting names. */
 interface Endpoint {
@@ -43,7 +44,7 @@ function endpointsInText(setting: string, text: string): Endpoint[] {
 }
 
 function endpointsOf(
-  service: PreviewModel['services'][string],
+  service: ProjectModel['services'][string],
   isNode: (host: string) => boolean,
 ): Endpoint[] {
   // Covey reads these two itself. The container does not connect to what they name.
@@ -74,7 +75,7 @@ function stringsIn(value: unknown): string[] {
  * @param nodes addresses of the cluster's nodes
  */
 export function liveEndpoints(
-  model: PreviewModel,
+  model: ProjectModel,
   { domains, names, ports }: Pick<PreviewNotes, 'domains' | 'names' | 'ports'>,
   nodes: readonly string[],
 ): string[] {
@@ -101,7 +102,7 @@ export function liveEndpoints(
   const configs = Object.entries(model.configs ?? {}).map(([name, config]) => ({
     path: `configs.${name}`,
     service: '',
-    endpoints: endpointsInText('content', config.content ?? ''),
+    endpoints: endpointsInText('content', config?.content ?? ''),
   }));
   const sources = services.map(([name, service]) => ({
     path: `services.${name}`,

@@ -1,8 +1,8 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { writtenRoutesOf } from '../../app/definition/service-routes.ts';
-import type { PreviewModel } from './model.ts';
 
-export const isClusterNetwork = ({ networks }: PreviewModel, key: string): boolean =>
+export const isClusterNetwork = ({ networks }: ProjectModel, key: string): boolean =>
   (networks?.[key]?.name ?? key) === CLUSTER_NETWORK;
 
 /** Replaces whole host names. Longer names and e-mail addresses are left alone. */
@@ -27,8 +27,8 @@ const UPSTREAM_LINE =
  * get the service name instead.
  * @returns the changed model, and each removed name with its service
  */
-export function withoutLiveNames(model: PreviewModel): {
-  model: PreviewModel;
+export function withoutLiveNames(model: ProjectModel): {
+  model: ProjectModel;
   names: Record<string, string>;
 } {
   const services = Object.entries(model.services);

@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import { tenantNetworkOf } from '../../access/people.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { OFFLINE_KEY } from '../offline/model.ts';
 import { scopedName } from '../scoped-names.ts';
-import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from './model.ts';
+import { PREVIEW_NOTES, previewNotesSchema } from './model.ts';
 import { offlineNetworkOwner, removeOfflineSettings, withOfflineSettings } from './offline.ts';
 
 /** The key in a pinned file with the original names of the preview's external networks. */
@@ -14,10 +15,7 @@ const PINNED_KEY = 'x-covey-preview';
  */
 const NETWORK_LABEL = 'covey.preview-network';
 
-const pinnedSchema = previewModelSchema.extend({
-  name: z.string(),
-  [PINNED_KEY]: z.object({ networks: z.record(z.string(), z.string()) }).optional(),
-});
+const originalSchema = z.object({ networks: z.record(z.string(), z.string()) });
 
 /**
  * A preview's network is managed like a tenant's: created on demand, joined by Caddy, and removed
@@ -30,14 +28,15 @@ const networkOwner = (project: string, offline: boolean): string =>
  * Moves a pinned preview from the network that all apps share to a network of its own, where no
  * name or address leads to another app. Links the live app's names to the preview's own services.
  */
-export function withPreviewNetwork(pinned: unknown, offline = false): unknown {
-  const { [PREVIEW_NOTES]: notes, ...model } = pinnedSchema.parse(pinned);
+export function withPreviewNetwork(pinned: ProjectModel, offline = false): ProjectModel {
+  const { [PREVIEW_NOTES]: notes, ...model } = structuredClone(pinned);
+  const project = `${model.name}`;
   const { names } = previewNotesSchema.parse(notes ?? {});
   const original: Record<string, string> = {};
   for (const [key, network] of Object.entries(model.networks ?? {})) {
     if (!network?.external) continue;
     original[key] = network.name ?? key;
-    network.name = tenantNetworkOf(networkOwner(model.name, offline));
+    network.name = tenantNetworkOf(networkOwner(project, offline));
   }
   for (const service of Object.values(model.services)) {
     if (Object.keys(service.networks ?? {}).length === 0) continue;
@@ -48,7 +47,7 @@ export function withPreviewNetwork(pinned: unknown, offline = false): unknown {
     const links = Object.entries(names).flatMap(([name, target]) =>
       [name, name.toLowerCase()]
         .filter((alias) => !linked.includes(alias))
-        .map((alias) => `${scopedName(model.name, target)}:${alias}`),
+        .map((alias) => `${scopedName(project, target)}:${alias}`),
     );
     service.external_links = [...new Set([...existing, ...links])];
   }
@@ -56,10 +55,10 @@ export function withPreviewNetwork(pinned: unknown, offline = false): unknown {
 }
 
 /** Restores the network names that `withPreviewNetwork` replaced. Other models are unchanged. */
-export function withoutPreviewNetwork(pinned: unknown): unknown {
-  const { data } = pinnedSchema.safeParse(pinned);
-  if (data?.[PINNED_KEY] === undefined) return pinned;
-  const { [PINNED_KEY]: original, ...model } = data;
+export function withoutPreviewNetwork(pinned: ProjectModel): ProjectModel {
+  const original = originalSchema.safeParse(pinned[PINNED_KEY]).data;
+  if (original === undefined) return pinned;
+  const { [PINNED_KEY]: _, ...model } = structuredClone(pinned);
   for (const [key, network] of Object.entries(model.networks ?? {}))
     if (network) network.name = original.networks[key] ?? network.name;
   for (const service of Object.values(model.services)) {
@@ -71,9 +70,9 @@ export function withoutPreviewNetwork(pinned: unknown): unknown {
 }
 
 /** Returns the name under which to join a pinned preview's network, or undefined if it has none. */
-export function previewNetworkOwner(pinned: unknown): string | undefined {
-  const { data } = pinnedSchema.safeParse(pinned);
-  return data && Object.keys(data[PINNED_KEY]?.networks ?? {}).length > 0
-    ? networkOwner(data.name, OFFLINE_KEY in data)
+export function previewNetworkOwner(pinned: ProjectModel | undefined): string | undefined {
+  const { networks = {} } = originalSchema.safeParse(pinned?.[PINNED_KEY]).data ?? {};
+  return pinned?.name && Object.keys(networks).length > 0
+    ? networkOwner(pinned.name, OFFLINE_KEY in pinned)
     : undefined;
 }

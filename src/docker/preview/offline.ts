@@ -1,5 +1,6 @@
 // An offline preview has no outbound network. All its networks are internal ones that covey creates.
 import { tenantNetworkOf } from '../../access/people.ts';
+import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 import { allowedHostEntriesOf, allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
 import {
   NO_EXTERNAL_DNS,
@@ -9,7 +10,6 @@ import {
   offlineProjectOf,
   relayLinks,
 } from '../offline/model.ts';
-import type { PreviewModel } from './model.ts';
 import { isClusterNetwork } from './names.ts';
 
 /** The key of the network that replaces all of the app's own. */
@@ -23,13 +23,13 @@ export const offlineNetworkOwner = (project: string): string => `_offline-${proj
 export const isOfflineProxyNetwork = (network: string): boolean =>
   network.startsWith(tenantNetworkOf(offlineNetworkOwner('')));
 
-const hasOwnNetwork = ({ network_mode: mode }: PreviewModel['services'][string]): boolean => !mode;
+const hasOwnNetwork = ({ network_mode: mode }: ProjectService): boolean => !mode;
 
 /**
  * Moves all services of a preview's model to one internal network. Those on the shared network stay on
  * it too, until pinning replaces it.
  */
-export function withOneInternalNetwork(model: PreviewModel, project: string): PreviewModel {
+export function withOneInternalNetwork(model: ProjectModel, project: string): ProjectModel {
   const shared = <T>(networks: Record<string, T> | null | undefined) =>
     Object.fromEntries(Object.entries(networks ?? {}).filter(([key]) => isClusterNetwork(model, key)));
   const services = Object.entries(model.services).map(([name, declared]) => {
@@ -55,7 +55,7 @@ export function withOneInternalNetwork(model: PreviewModel, project: string): Pr
 }
 
 /** Adds the settings that the tenant policy would reject to the pinned model of an offline preview. */
-export function withOfflineSettings<T extends PreviewModel & { name: string }>(pinned: T): T {
+export function withOfflineSettings(pinned: ProjectModel): ProjectModel {
   const model = structuredClone(pinned);
   const network = `${model.name}_${NETWORK_KEY}`;
   const offline: OfflineProject = { key: NETWORK_KEY, network, hosts: allowedHostsOf(model) };
@@ -68,7 +68,7 @@ export function withOfflineSettings<T extends PreviewModel & { name: string }>(p
 }
 
 /** Reverses `withOfflineSettings` in place. Other models are unchanged. */
-export function removeOfflineSettings(model: PreviewModel): void {
+export function removeOfflineSettings(model: ProjectModel): void {
   const offline = offlineProjectOf(model);
   if (offline === undefined) return;
   const links = relayLinks(offline);

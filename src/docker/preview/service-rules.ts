@@ -1,7 +1,7 @@
 // The one table of service keys for previews, rehearsals, failover tests and backup verifications.
 import { posix } from 'node:path';
+import type { ProjectMount } from '../../app/compose/model.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { previewMountSchema } from './model.ts';
 import {
   allowIf,
   allowKey,
@@ -84,7 +84,7 @@ const mountKeys = allowList(
 const mount =
   (paths: PreviewPaths): KeyRule =>
   (value, context) => {
-    const { type, source, target, read_only: readOnly } = previewMountSchema.parse(value);
+    const { type, source, target, read_only: readOnly } = value as ProjectMount;
     if (type === 'volume' || type === 'tmpfs' || type === 'image') return mountKeys(value, context);
     const path = posix.normalize(source ?? '');
     if (type === 'bind') {

@@ -1,4 +1,3 @@
-import { projectModelSchema } from '../../app/settings/model.ts';
 import { replicaCountOf } from '../../app/settings/routes/services.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
@@ -44,7 +43,7 @@ export async function removeEarlierReplicas(
   signal: AbortSignal,
 ): Promise<void> {
   const { folder, project, only } = release;
-  const { services } = projectModelSchema.parse((await readPinnedModel(folder)) ?? {});
+  const services = (await readPinnedModel(folder))?.services ?? {};
   const scaled = Object.entries(services)
     .filter(([name, service]) => replicaCountOf(service) > 1 && (only?.includes(name) ?? true))
     .map(([name]) => name);

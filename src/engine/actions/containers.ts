@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { servicesWithoutProfile } from '../../docker/compose/pinned.ts';
-import { readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
+import { readPinnedModel, readReleaseFile, requirePinnedModel } from '../../docker/compose/release-files.ts';
 import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
 import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
 import { awaitedServicesOf } from '../../docker/compose/start-conditions.ts';
@@ -245,7 +245,7 @@ export const insideStep = defineNodeStep({
   ) => {
     const text = await readReleaseFile(folder, name);
     if (text === undefined) return;
-    const service = findScriptService(await readPinnedModel(folder));
+    const service = findScriptService(await requirePinnedModel(folder));
     const containers = await engine.containers({ project, signal });
     const container = containers.find(
       (each) => each.service === service && !each.oneOff && each.state === 'running',

@@ -4,7 +4,6 @@ import { originsSchema } from '../../app/origins.ts';
 import { mountedTargetsOf } from '../../app/settings/data/anonymous-volumes.ts';
 import { unmountedDataDirectory } from '../../app/settings/data/known-images.ts';
 import { normalizeMountPath } from '../../app/settings/data/mount-paths.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import { optionalBuildsOf } from '../../app/settings/prebuilt-images.ts';
 import { appSettingsSchema } from '../../app/settings/settings.ts';
 import { unpinRelease } from '../../docker/compose/release-files.ts';
@@ -64,7 +63,7 @@ export const imageVolumesStep = defineNodeStep({
     // The decision about each optional build is made again, so the model must have all of them.
     const settings = policy ? undecided : release.settings;
     await writeReleaseSettings(folder, { ...release, settings });
-    const model = projectModelSchema.parse(await compose.config(folder, project, { signal }));
+    const model = await compose.config(folder, project, { signal });
     const { services } = model;
     const declared = await compose.images(folder, project, { signal });
     const reused: Record<string, string> = { ...action.selection?.kept };

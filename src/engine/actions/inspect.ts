@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { limitsSchema, type TenantLimits } from '../../access/people.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { engineRequirements } from '../../app/definition/compose-keys.ts';
 import {
   describeRelease,
@@ -29,7 +30,7 @@ import { clearSourceCache } from '../../docker/compose/source-cache.ts';
 import { withoutDataFileMounts } from '../../docker/data-file-links.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { liveEndpoints } from '../../docker/preview/endpoints.ts';
-import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../../docker/preview/model.ts';
+import { PREVIEW_NOTES, previewNotesSchema } from '../../docker/preview/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { exists } from '../../lib/release-dirs.ts';
@@ -135,7 +136,7 @@ function checkSettingsProblems(problems: readonly string[], isOld: boolean): Pro
  */
 async function checkEngineVersion(
   engine: Engine,
-  config: unknown,
+  config: ProjectModel,
   { isOld, signal }: { isOld: boolean; signal: AbortSignal },
 ): Promise<Problem[]> {
   const requirements = engineRequirements(config);
@@ -173,9 +174,8 @@ async function checkTenantPolicy(
   const { name, limits, taken, ran } = owned;
   // Otherwise a repository could supply the pinned file, which Compose reads instead of all others.
   await unpinRelease(releaseDir);
-  const checkout = openCheckout(releaseDir, () =>
-    compose.config(releaseDir, project, { signal, allProfiles: true }),
-  );
+  const config = () => compose.config(releaseDir, project, { signal, allProfiles: true });
+  const checkout = { ...openCheckout(releaseDir), config };
   const { refusals } = await validateTenantRelease(checkout, { limits, project, releaseDir, driver, taken });
   if (refusals.length > 0 && !ran) throw policyViolationError(name, refusals);
   return refusals.map((refusal) => noLongerAllowedWarning(formatPolicyViolation(refusal)));
@@ -212,14 +212,14 @@ async function readPreviousRelease(
  */
 export async function checkPreview(options: {
   releaseDir: string;
-  config: () => Promise<unknown>;
+  config: () => Promise<ProjectModel>;
   release: Pick<Release, 'caddyfile' | 'containers'>;
   nodes: readonly string[] | undefined;
 }): Promise<Problem[]> {
   const { releaseDir, config, release, nodes = [] } = options;
   const preview = await readPreviewMarker(releaseDir);
   if (preview === undefined) return [];
-  const model = previewModelSchema.parse(await config());
+  const model = await config();
   if (model[PREVIEW_NOTES] === undefined) return [];
   const notes = previewNotesSchema.parse(model[PREVIEW_NOTES]);
   const links = await withoutDataFileMounts(

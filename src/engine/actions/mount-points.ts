@@ -2,7 +2,6 @@ import { posix } from 'node:path';
 import { unescapeText } from '../../app/definition/model-text.ts';
 import { mountTargetOf } from '../../app/settings/data/draft.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import { summaryOf } from '../../app/settings/summary.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { createDirectoryInside } from './filled-volumes.ts';
@@ -13,8 +12,8 @@ import { createDirectoryInside } from './filled-volumes.ts';
  */
 export async function createMountPoints(releaseDir: string): Promise<void> {
   const model = await readPinnedModel(releaseDir);
-  if (summaryOf(model) === undefined) return;
-  for (const service of Object.values(projectModelSchema.parse(model).services)) {
+  if (model === undefined || summaryOf(model) === undefined) return;
+  for (const service of Object.values(model.services)) {
     const mounts = service.volumes ?? [];
     for (const outer of mounts.filter(({ type, read_only: readOnly }) => type === 'bind' && readOnly)) {
       for (const inner of mounts.filter(({ type }) => type !== 'bind')) {

@@ -1,27 +1,11 @@
-import { z } from 'zod';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 
-const policiesSchema = z.object({
-  services: z.record(
-    z.string(),
-    z.object({
-      restart: z.string().nullish(),
-      deploy: z
-        .object({
-          restart_policy: z
-            .object({ condition: z.string().nullish(), max_attempts: z.number().nullish() })
-            .nullish(),
-        })
-        .nullish(),
-    }),
-  ),
-});
-
 /** Returns a service's policy in the syntax of `restart`, such as `always` or `on-failure:3`. */
-function declaredRestartPolicy(model: unknown, service: string): string {
-  const { restart, deploy } = policiesSchema.safeParse(model).data?.services[service] ?? {};
+function declaredRestartPolicy(model: ProjectModel | undefined, service: string): string {
+  const { restart, deploy } = model?.services[service] ?? {};
   const { condition, max_attempts: attempts } = deploy?.restart_policy ?? {};
   // Compose prefers `deploy.restart_policy` if a service has both.
   if (!condition) return restart || 'no';

@@ -3,7 +3,6 @@ import { join, posix } from 'node:path';
 import { numericUserOf } from '../../app/settings/data/bind-mounts.ts';
 import { isPlaceholderFile } from '../../app/settings/data/classify.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import {
   RELEASE_MANIFEST_FILE,
   UPLOAD_MANIFEST_FILE,
@@ -111,7 +110,7 @@ async function usersOfVolume(
   { releaseDir, volume, mountAccess }: SeedRequest,
   signal: AbortSignal,
 ): Promise<NumericUser[]> {
-  const { services, volumes } = projectModelSchema.parse((await readPinnedModel(releaseDir)) ?? {});
+  const { services = {}, volumes } = (await readPinnedModel(releaseDir)) ?? {};
   const mounting = Object.values(services).flatMap((service) =>
     (service.volumes ?? [])
       .filter(({ source }) => volumes?.[source ?? '']?.name === volume)

@@ -2,7 +2,6 @@
 // again: restored volumes already have their results, and any other data may have a newer schema.
 
 import { attachedServicesOf } from '../../app/changes/model-changes.ts';
-import { projectModelSchema } from '../../app/settings/model.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { taskServicesOf } from '../../docker/compose/start-conditions.ts';
 import { type Container, isCompletedTask } from '../../docker/containers.ts';
@@ -43,7 +42,7 @@ export async function findSkippedTasks(
   if (finished === undefined) return [];
   const model = await readPinnedModel(folder);
   // Docker needs the container of a service that another one names in `volumes_from`.
-  const attached = Object.values(projectModelSchema.parse(model ?? {}).services).flatMap(attachedServicesOf);
+  const attached = Object.values(model?.services ?? {}).flatMap(attachedServicesOf);
   return [...new Set([...finished, ...taskServicesOf(model)])].filter((task) => !attached.includes(task));
 }
 

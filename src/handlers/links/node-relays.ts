@@ -1,3 +1,4 @@
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppLink } from '../../app/links.ts';
 import { appNamesByProject } from '../../cluster/app-queries.ts';
@@ -17,14 +18,14 @@ export interface NodeRelays extends Pick<NodeLinks, 'apply'> {
    * Gives a release its links before its containers are created or started. Previews and isolated copies
    * are other projects, and so have none.
    */
-  prepare(project: string, model: unknown, signal: AbortSignal | undefined): Promise<void>;
+  prepare(project: string, model: ProjectModel | undefined, signal: AbortSignal | undefined): Promise<void>;
 }
 
 /**
  * Returns the networks on which a relay may run. Other containers or machines can join an external or
  * a macvlan network, and with `ipam` the relay could take the fixed address of a service.
  */
-const relayNetworksOf = (model: unknown, project: string) =>
+const relayNetworksOf = (model: ProjectModel | undefined, project: string) =>
   declaredNetworksOf(model, project).flatMap(({ plain, members }) => (plain ? [{ plain, members }] : []));
 
 export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | undefined }): NodeRelays {
@@ -36,7 +37,12 @@ export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | u
   const recordOfProject = (project: string) =>
     recordOf(view(), appNamesByProject(view()).get(project)?.[0] ?? '');
 
-  const sync = (project: string, model: unknown, links: readonly AppLink[], signal: AbortSignal) => {
+  const sync = (
+    project: string,
+    model: ProjectModel | undefined,
+    links: readonly AppLink[],
+    signal: AbortSignal,
+  ) => {
     const work = async () => {
       const existing = (await engine.projectNetworks(project, { signal })).map(({ name }) => name);
       const declared = relayNetworksOf(model, project).map(({ plain }) => plain.name);

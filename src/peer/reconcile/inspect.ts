@@ -1,7 +1,7 @@
 import { uptime } from 'node:os';
 import { volumeWritersOn, writtenVolumes } from '../../app/claims.ts';
 import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balanced.ts';
-import { composeSchema, volumeNames } from '../../app/definition/compose.ts';
+import { volumeNames } from '../../app/definition/compose.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, lockKey, replicaCopyLockKey } from '../../app/keys.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
@@ -279,7 +279,7 @@ async function describeLostVolumes(
   if (record.volumes.every((volume) => present.includes(volume))) return undefined;
   const project = projectOf(app);
   const directory = deployDirectory(deployRoot, app, record);
-  const config = composeSchema.parse(await compose.config(directory, project, { signal }));
+  const config = await compose.config(directory, project, { signal });
   try {
     assertNoVolumeLost({ name: app, record }, volumeNames(config, project), present);
     return undefined;

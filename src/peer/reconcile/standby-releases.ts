@@ -57,7 +57,8 @@ export function createStandbyReleases(deps: {
   async function isComplete(app: string, directory: string): Promise<boolean> {
     const model = await readPinnedModel(directory);
     const images = pinnedImagesOf(model);
-    if (images === undefined || !(await pathExists(join(directory, '.git')))) return false;
+    if (model === undefined || images === undefined || !(await pathExists(join(directory, '.git'))))
+      return false;
     retainedImages ??= engine
       .imageNames(retainedImageRepository('*'), { signal: passSignal })
       .then((names) => new Set(names));

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { composeSchema } from '../../../src/app/definition/compose.ts';
+import { parseProjectModel } from '../../../src/app/compose/model.ts';
 import { mountedPaths, writableReleaseWarnings } from '../../../src/app/outside-resources.ts';
 import { aWarning } from '../../support/warnings.ts';
 
 const releaseDir = '/deploy/shop-1';
 const mount = (source: string, more: object = {}) => ({ type: 'bind', source, target: '/data', ...more });
 const config = (volume: object, more: object = {}) =>
-  composeSchema.parse({ services: { web: { volumes: [volume], ...more } } });
+  parseProjectModel({ services: { web: { volumes: [volume], ...more } } });
 
 it('warns about a service that can write to its release directory', () => {
   expect(

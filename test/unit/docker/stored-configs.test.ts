@@ -2,9 +2,9 @@ import { mkdir, mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parseProjectModel } from '../../../src/app/compose/model.ts';
 import { applySettings } from '../../../src/app/settings/apply.ts';
 import { generatedVolumeKey } from '../../../src/app/settings/data/mount-paths.ts';
-import { projectModelSchema } from '../../../src/app/settings/model.ts';
 import { appSettingsSchema } from '../../../src/app/settings/settings.ts';
 import { summaryOf } from '../../../src/app/settings/summary.ts';
 import { writePinnedModel } from '../../../src/docker/compose/release-files.ts';
@@ -38,7 +38,7 @@ function modelWith(content: string, { settings = {}, web = {}, owner = '', data 
     mounts: new Map(),
     ...(owner && { owner }),
   };
-  return projectModelSchema.parse(
+  return parseProjectModel(
     applySettings(source, {
       ...context,
       settings: appSettingsSchema.parse({ stores_configs: true, ...settings }),

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { composeSchema } from '../../../src/app/definition/compose.ts';
+import { parseProjectModel } from '../../../src/app/compose/model.ts';
 import { outsideResourcesOf } from '../../../src/app/definition/host-needs.ts';
 import { recordSchema } from '../../../src/app/record.ts';
 import { chooseNewSlave } from '../../../src/cluster/placement/cluster-nodes.ts';
@@ -45,7 +45,7 @@ const statusOf = (...args: Parameters<typeof clusterOf>) =>
     .map((problem) => `${problem.reason}: ${commandOf(problem)}`);
 
 test('finds the external networks, volumes and containers of the started services', () => {
-  const config = composeSchema.parse({
+  const config = parseProjectModel({
     services: {
       web: {
         container_name: 'own',

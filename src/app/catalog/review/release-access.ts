@@ -1,7 +1,9 @@
 // Applies the review of templates to a release, whose model compose has loaded.
+
 import { posix } from 'node:path';
 import { NO_LIMITS } from '../../../access/people.ts';
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
+import type { ProjectModel } from '../../compose/model.ts';
 import { APPLIED_SETTINGS_KEYS } from '../../settings/apply.ts';
 import { filesOfBuild } from '../../tenant/build-rules.ts';
 import { dockerfilesOf, referencedHostPaths } from '../../tenant/policy.ts';
@@ -44,10 +46,10 @@ const spellingsOf = (dockerfile: string): string[] => [
 ];
 
 /** Returns the paths at which the builds of a model may find their Dockerfiles. */
-export const dockerfilePathsOf = (model: unknown): string[] => dockerfilesOf(model).flatMap(spellingsOf);
+export const dockerfilePathsOf = (model: ProjectModel): string[] => dockerfilesOf(model).flatMap(spellingsOf);
 
 /** Returns the paths that Docker opens for a model. */
-export const reviewedPathsOf = (model: unknown): string[] => [
+export const reviewedPathsOf = (model: ProjectModel): string[] => [
   ...new Set([...referencedHostPaths(model), ...dockerfilePathsOf(model)]),
 ];
 

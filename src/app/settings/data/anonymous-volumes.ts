@@ -1,10 +1,8 @@
-import { z } from 'zod';
+import type { ProjectMount, ProjectService } from '../../compose/model.ts';
 import { escapeText, unescapeText } from '../../definition/model-text.ts';
-import type { ProjectService } from '../model.ts';
 import {
   addGeneratedVolume,
   type DataDraft,
-  type ModelMount,
   mountsOfType,
   mountTargetOf,
   mountVolume,
@@ -14,11 +12,9 @@ import {
 import { unmountedDataDirectory } from './known-images.ts';
 import { normalizeMountPath, serviceMountName } from './mount-paths.ts';
 
-const listOfText = z.array(z.string()).catch([]);
-
 /** Returns the entries of `volumes_from`, without their access mode. */
 const donorsOf = (service: ProjectService): string[] =>
-  listOfText.parse(service.volumes_from).map((donor) => donor.replace(/^service:|:r[ow]$/g, ''));
+  (service.volumes_from ?? []).map((donor) => donor.replace(/^service:|:r[ow]$/g, ''));
 
 /** Returns the paths at which a service has a mount of any kind, including through `volumes_from`. */
 export function mountedTargetsOf(
@@ -30,9 +26,7 @@ export function mountedTargetsOf(
   if (service === undefined || visited.includes(name)) return [];
   return [
     ...(service.volumes ?? []).map(mountTargetOf),
-    ...listOfText
-      .parse([service.tmpfs ?? []].flat())
-      .map((each) => normalizeMountPath(each.split(':')[0] ?? '')),
+    ...[service.tmpfs ?? []].flat().map((each) => normalizeMountPath(each.split(':')[0] ?? '')),
     ...donorsOf(service).flatMap((donor) => mountedTargetsOf(services, donor, [...visited, name])),
   ];
 }
@@ -65,7 +59,7 @@ function addImageVolumes(draft: DataDraft, name: string, visited: Set<string>): 
       draft.choices.take(serviceMountName(name, target));
       continue;
     }
-    const mount: ModelMount = { type: 'volume', target: escapeText(target) };
+    const mount: ProjectMount = { type: 'volume', target: escapeText(target) };
     if (protectAnonymous(draft, { name, service, mount }))
       service.volumes = [...(service.volumes ?? []), mount];
   }
@@ -87,7 +81,7 @@ function anonymousUse(draft: DataDraft, path: string, service: ProjectService): 
   if (chosen !== undefined) return chosen === 'release' ? 'host' : chosen;
   if (runsOnSeveralNodes(service)) return 'per-node';
   // Each replica has its own anonymous volume, and would share a named one with the others.
-  return Number(service.scale ?? Object(service.deploy).replicas ?? 1) > 1 ? 'host' : 'data';
+  return (service.scale ?? service.deploy?.replicas ?? 1) > 1 ? 'host' : 'data';
 }
 
 const describeAnonymous = (use: AnonymousUse) => ({
@@ -98,7 +92,7 @@ const describeAnonymous = (use: AnonymousUse) => ({
 /** Returns whether the mount now uses a named volume. */
 function protectAnonymous(
   draft: DataDraft,
-  { name, service, mount }: { name: string; service: ProjectService; mount: ModelMount },
+  { name, service, mount }: { name: string; service: ProjectService; mount: ProjectMount },
 ): boolean {
   const path = serviceMountName(name, mountTargetOf(mount));
   const use = anonymousUse(draft, path, service);

@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectService } from '../../compose/model.ts';
 import { escapeText } from '../../definition/model-text.ts';
-import type { ProjectService } from '../model.ts';
 import type { DataFileFormat } from '../settings.ts';
 import type { SummaryPath } from '../summary.ts';
 import { type BindUse, decideBindUse } from './bind-use.ts';

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
+import type { ProjectService } from '../../compose/model.ts';
 import { unescapeText } from '../../definition/model-text.ts';
 import type { MountFacts } from '../context.ts';
-import type { ProjectService } from '../model.ts';
 import { isDataFile, isNamedLikeFile, type MountedContent } from './classify.ts';
 import { type DataDraft, mountsOfType, type ServiceMount } from './draft.ts';
 import { isFilesystemPath, isHostPath, normalizeMountPath, subpathOf } from './mount-paths.ts';
@@ -92,7 +92,7 @@ function buildRelation(
 ): MountedContent['build'] {
   const contexts = Object.values(draft.services)
     .filter((service) => isActiveService(draft, service) || deciding.some((each) => each.service === service))
-    .flatMap(({ build }) => (build ? [normalizeMountPath(unescapeText(`${Object(build).context}`))] : []));
+    .flatMap(({ build }) => (build ? [normalizeMountPath(unescapeText(`${build.context}`))] : []));
   if (contexts.some((each) => each === directory || subpathOf(directory, each) !== undefined)) return 'is';
   return contexts.some((each) => subpathOf(each, directory) !== undefined) ? 'inside' : undefined;
 }

@@ -1,9 +1,8 @@
 // A Compose config with `content` can be stored as a data file, so that the app's edits to it last.
 import { posix } from 'node:path';
-import { z } from 'zod';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel } from '../../compose/model.ts';
 import { escapeText, unescapeText } from '../../definition/model-text.ts';
-import type { ProjectModel } from '../model.ts';
 import { type DataDraft, mountNamesOf, runsOnSeveralNodes, type ServiceMount } from './draft.ts';
 import { storeFileInVolume } from './file-volumes.ts';
 import { configPathOf } from './mount-paths.ts';
@@ -16,15 +15,12 @@ export const UNEDITED_CONFIGS_TARGET = '/.covey/configs';
 
 export const isConfigSeed = (seed: string): boolean => posix.dirname(seed) === SEED_DIRECTORY;
 
-const configsSchema = z.record(z.string(), z.looseObject({ content: z.string().nullish() })).nullish();
-const referencesSchema = z
-  .array(z.looseObject({ source: z.string(), target: z.string().nullish() }))
-  .nullish();
-
 /** Returns the contents of the configs that have one, by their keys. */
 export function configContentsOf({ configs }: ProjectModel): Map<string, string> {
-  const all = Object.entries(configsSchema.parse(configs) ?? {});
-  return new Map(all.flatMap(([key, { content }]) => (typeof content === 'string' ? [[key, content]] : [])));
+  const all = Object.entries(configs ?? {});
+  return new Map(
+    all.flatMap(([key, each]) => (typeof each?.content === 'string' ? [[key, each.content]] : [])),
+  );
 }
 
 /** Mounts a data file in place of each of these configs that is set to be data. */
@@ -43,7 +39,7 @@ export function protectConfigs(draft: DataDraft, keys: readonly string[]): void 
 
 function mountsOfConfig({ services }: DataDraft, key: string): ServiceMount[] {
   return Object.entries(services).flatMap(([name, service]) =>
-    (referencesSchema.parse(service.configs) ?? [])
+    (service.configs ?? [])
       .filter(({ source }) => source === key)
       .map(({ target }) => posix.resolve('/', unescapeText(target || key)))
       .map((target) => ({ name, service, target, mount: { type: 'bind', target: escapeText(target) } })),
@@ -76,9 +72,10 @@ function storeConfig(draft: DataDraft, key: string, mounts: ServiceMount[]): voi
   const path = configPathOf(key);
   // The reference stays, so that a change of the content still replaces the containers.
   for (const service of new Set(mounts.map((each) => each.service))) {
-    const references = referencesSchema.parse(service.configs) ?? [];
+    const references = service.configs ?? [];
     const moved = {
       ...references.find(({ source }) => source === key),
+      source: key,
       target: posix.join(UNEDITED_CONFIGS_TARGET, key),
     };
     service.configs = [...references.filter(({ source }) => source !== key), moved];

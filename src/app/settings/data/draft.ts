@@ -1,22 +1,19 @@
 import type { Problem } from '../../../lib/problem.ts';
+import type { ProjectModel, ProjectMount, ProjectService, ProjectVolume } from '../../compose/model.ts';
 import { CACHE_LABEL } from '../../definition/compose.ts';
 import { unescapeText } from '../../definition/model-text.ts';
 import { DEFAULT_SET_INTERVAL } from '../../definition/schedules.ts';
 import type { SettingsContext } from '../context.ts';
 import { declaredSettings } from '../extension.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import type { SettingsQuestion, SummaryPath } from '../summary.ts';
 import { createPathChoices, type PathChoices } from './choices.ts';
 import { configPathOf, generatedVolumeKey, normalizeMountPath, serviceMountName } from './mount-paths.ts';
-
-export type ModelMount = NonNullable<ProjectService['volumes']>[number];
-export type ModelVolume = Record<string, unknown>;
 
 /** One entry of a service's `volumes`. */
 export interface ServiceMount {
   name: string;
   service: ProjectService;
-  mount: ModelMount;
+  mount: ProjectMount;
   /** The path in the container, normalized and without escapes. */
   target: string;
 }
@@ -25,7 +22,7 @@ export interface ServiceMount {
 export interface DataDraft {
   context: SettingsContext;
   services: ProjectModel['services'];
-  volumes: Record<string, ModelVolume | null>;
+  volumes: Record<string, ProjectVolume | null>;
   choices: PathChoices;
   /** The profiles that the settings enable. */
   profiles: readonly string[];
@@ -54,7 +51,7 @@ export function createDataDraft(model: ProjectModel, context: SettingsContext): 
   };
 }
 
-export const mountTargetOf = ({ target }: ModelMount): string =>
+export const mountTargetOf = ({ target }: ProjectMount): string =>
   normalizeMountPath(unescapeText(target ?? '/'));
 
 /** Returns the mounts of one type, of all services. */
@@ -80,8 +77,8 @@ const REPLICATED_LABELS = { 'covey.replicate': DEFAULT_SET_INTERVAL };
 const CACHE_LABELS = { [CACHE_LABEL]: 'true', 'covey.snapshot': 'off' };
 
 /** Returns a volume's definition with the driver and the labels for its use. */
-export function volumeForUse(volume: ModelVolume, use: 'data' | 'cache', driver: string): ModelVolume {
-  const labels: Record<string, unknown> = { ...Object(volume.labels) };
+export function volumeForUse(volume: ProjectVolume, use: 'data' | 'cache', driver: string): ProjectVolume {
+  const labels: Record<string, string> = { ...volume.labels };
   if (use === 'cache') {
     const { driver_opts: _, ...rest } = volume;
     return { ...rest, driver: 'local', labels: { ...labels, ...CACHE_LABELS } };
@@ -108,7 +105,7 @@ export function addGeneratedVolume(
 }
 
 /** Makes a mount use a named volume. Options that only a bind mount has are removed. */
-export function mountVolume(mount: ModelMount, key: string): void {
+export function mountVolume(mount: ProjectMount, key: string): void {
   delete mount.bind;
   delete mount.consistency;
   Object.assign(mount, { type: 'volume', source: key, volume: mount.volume ?? {} });

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import type { ProjectMount } from '../../compose/model.ts';
 import { escapeText } from '../../definition/model-text.ts';
 import type { DataFileFormat } from '../settings.ts';
 import type { SummaryPath } from '../summary.ts';
@@ -6,7 +7,6 @@ import { type BoundPath, isActiveService } from './bound-paths.ts';
 import {
   addGeneratedVolume,
   type DataDraft,
-  type ModelMount,
   mountNamesOf,
   mountTargetOf,
   type ServiceMount,
@@ -63,7 +63,7 @@ export function storeFileInVolume(
     linked.some((each) => each.service === service && each.target === target);
   const direct = bound.mounts.filter((each) => !isCoveredByLink(each));
   const suffixes = mountedSuffixesOf(format);
-  const bind = (suffix: string, target: string, isReadOnly: boolean): ModelMount => ({
+  const bind = (suffix: string, target: string, isReadOnly: boolean): ProjectMount => ({
     type: 'bind',
     source: escapeText(posix.join(draft.context.root, VOLUME_LINKS_DIRECTORY, key, name + suffix)),
     target: escapeText(target + suffix),
@@ -121,7 +121,7 @@ function mountsThrough(draft: DataDraft, parent: BoundPath, file: StoredFile): S
 }
 
 /** Docker cannot create mount points in a read-only mount, and a volume stores the companions itself. */
-function allowsMountPoints(mounts: readonly ModelMount[], target: string): boolean {
+function allowsMountPoints(mounts: readonly ProjectMount[], target: string): boolean {
   const [closest] = mounts
     .filter((mount) => subpathOf(mountTargetOf(mount), target) !== undefined)
     .sort((one, other) => mountTargetOf(other).length - mountTargetOf(one).length);

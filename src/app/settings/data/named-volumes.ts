@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import type { ProjectVolume } from '../../compose/model.ts';
 import { CACHE_LABEL, resemblesCoveyDriver } from '../../definition/compose.ts';
 import { unescapeText } from '../../definition/model-text.ts';
 import type { PathUse } from '../settings.ts';
@@ -8,7 +9,6 @@ import {
   addGeneratedVolume,
   type DataDraft,
   isWrittenBy,
-  type ModelVolume,
   mountNamesOf,
   mountsOfType,
   mountVolume,
@@ -22,7 +22,7 @@ import { normalizeMountPath, subpathOf } from './mount-paths.ts';
 
 interface NamedVolume {
   key: string;
-  volume: ModelVolume;
+  volume: ProjectVolume;
   mounts: ServiceMount[];
   use: PathUse | undefined;
 }
@@ -36,7 +36,7 @@ export function protectNamedVolumes(draft: DataDraft): void {
     const mounts = all.filter(({ mount }) => mount.source === key);
     if (mounts.length === 0) continue;
     const volume = withoutEmptyOptions(declared ?? {});
-    const isCache = /^(true|1)$/i.test(`${Object(volume.labels)[CACHE_LABEL]}`.trim());
+    const isCache = /^(true|1)$/i.test(`${volume.labels?.[CACHE_LABEL]}`.trim());
     const use = draft.choices.take(key)?.use ?? (isCache ? 'cache' : undefined);
     if (use === 'release')
       draft.problems.push(
@@ -49,18 +49,18 @@ export function protectNamedVolumes(draft: DataDraft): void {
 }
 
 /** Templates fill `driver_opts` from variables, and leave them empty for a plain volume. */
-function withoutEmptyOptions(volume: ModelVolume): ModelVolume {
+function withoutEmptyOptions(volume: ProjectVolume): ProjectVolume {
   const { driver_opts: options, ...rest } = volume;
-  return Object.values(Object(options)).every((value) => value === '') ? rest : volume;
+  return Object.values(options ?? {}).every((value) => value === '') ? rest : volume;
 }
 
-const hasCoveyDriver = ({ driver }: ModelVolume, { context }: DataDraft) =>
+const hasCoveyDriver = ({ driver }: ProjectVolume, { context }: DataDraft) =>
   driver === context.driver || resemblesCoveyDriver(`${driver}`);
 
 /** Whether the volume is a directory that Docker or covey creates for the app. */
-function isOnNodeDisk(volume: ModelVolume, draft: DataDraft): boolean {
+function isOnNodeDisk(volume: ProjectVolume, draft: DataDraft): boolean {
   const { external, driver, driver_opts: options } = volume;
-  const isLocal = (driver ?? 'local') === 'local' && Object.keys(Object(options)).length === 0;
+  const isLocal = (driver ?? 'local') === 'local' && Object.keys(options ?? {}).length === 0;
   return !external && (isLocal || hasCoveyDriver(volume, draft));
 }
 
@@ -76,7 +76,7 @@ function protectPlain(draft: DataDraft, { key, volume, mounts, use }: NamedVolum
   }
   const storage = use === 'cache' ? 'cache' : 'data';
   draft.volumes[key] = volumeForUse(own, storage, driver);
-  const isUnreplicated = `${Object(volume.labels)['covey.replicate']}`.trim().toLowerCase() === 'off';
+  const isUnreplicated = `${volume.labels?.['covey.replicate']}`.trim().toLowerCase() === 'off';
   if (storage === 'data' && isUnreplicated)
     return { protection: isPerNode ? 'per-node' : 'host', unprotected: !isPerNode, volume: name };
   return { protection: protectionOfUse(storage), unprotected: false, volume: name };

@@ -1,9 +1,10 @@
 import { posix } from 'node:path';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel } from '../../compose/model.ts';
 import { unescapeText } from '../../definition/model-text.ts';
 import type { SettingsContext } from '../context.ts';
-import type { ProjectModel, SettingsStageResult } from '../model.ts';
+import type { SettingsStageResult } from '../stage.ts';
 import { mountedTargetsOf, protectAnonymousVolumes } from './anonymous-volumes.ts';
 import { protectBindMounts } from './bind-mounts.ts';
 import type { BoundPath } from './bound-paths.ts';
@@ -48,7 +49,7 @@ function restrictTenantMounts(draft: DataDraft): void {
   for (const { mount } of mountsOfType(draft, 'bind')) {
     const source = unescapeText(mount.source ?? '');
     if (source === root || subpathOf(root, source) !== undefined) mount.read_only = true;
-    delete Object(mount.bind).selinux;
+    delete mount.bind?.selinux;
   }
 }
 

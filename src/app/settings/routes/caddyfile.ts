@@ -1,5 +1,5 @@
+import { type ProjectModel, type ProjectService, serviceLabelsOf } from '../../compose/model.ts';
 import { domainAddress } from '../domain.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import type { RouteEffect } from './labels/route.ts';
 import { type ProjectLabels, type SiteBranch, siteRulesOf } from './labels/site-rules.ts';
 import { joinedText, startedServices } from './services.ts';
@@ -106,7 +106,7 @@ function tlsProxy(host: string, port: number, matcher = ''): string[] {
 /** Traefik responds with 404, and not with a redirect, if a router is only on its TLS port. */
 function isTraefikWithTls(model: ProjectModel, { image, command }: ProjectService): boolean {
   if (!/(^|\/)traefik([:@]|$)/.test(image ?? '')) return false;
-  const labels = startedServices(model).flatMap(([, service]) => Object.entries(service.labels ?? {}));
+  const labels = startedServices(model).flatMap(([, service]) => Object.entries(serviceLabelsOf(service)));
   const requiresTls = ([key, value]: [string, string]) =>
     (/^traefik\.http\.routers\.[^.]+\.tls(\.|$)/i.test(key) && value !== 'false') ||
     (/^traefik\.http\.routers\.[^.]+\.entrypoints$/i.test(key) && /^(websecure|https)$/.test(value));

@@ -1,4 +1,4 @@
-import type { ProjectModel, ProjectService } from '../model.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import type { DomainSetting } from '../settings.ts';
 import { describeImage } from './known-images.ts';
 import { labelledSitesOf } from './proxy-labels.ts';

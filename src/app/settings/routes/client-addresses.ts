@@ -1,6 +1,6 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import type { ProjectModel } from '../model.ts';
+import type { ProjectModel } from '../../compose/model.ts';
 import { describeImage, imageNameOf, isMailPort } from './known-images.ts';
 import { readsProxyLabels } from './labels/project-routes.ts';
 import type { ProxiedPort } from './ports.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { containerNameFault } from '../../definition/compose.ts';
 import type { SettingsContext } from '../context.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import { networkOwnerOf, replicaCountOf } from './services.ts';
 
 /** The keys whose value can be `container:NAME`. */

@@ -1,29 +1,7 @@
-import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { isDockerSocket } from '../../definition/advice.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import { startedServices } from './services.ts';
-
-const resourcesSchema = z
-  .record(
-    z.string(),
-    z
-      .looseObject({
-        name: z.string().nullish(),
-        external: z.boolean().nullish(),
-        driver: z.string().nullish(),
-      })
-      .nullable(),
-  )
-  .catch({});
-
-const sourcesSchema = z
-  .array(z.union([z.string(), z.looseObject({ source: z.string() }).transform(({ source }) => source)]))
-  .catch([]);
-
-const gpuRequestSchema = z.object({
-  resources: z.object({ reservations: z.object({ devices: z.array(z.unknown()).min(1) }) }),
-});
 
 /** Returns everything that a node must provide for the started services, such as `a GPU`. */
 export function nodeNeedsOf(model: ProjectModel): string[] {
@@ -40,11 +18,11 @@ function resourceNeeds(model: ProjectModel, { networks, volumes, secrets }: Proj
   const used = {
     network: Object.keys(networks ?? {}),
     volume: mounts.flatMap(({ type, source }) => (type === 'volume' && source ? [source] : [])),
-    secret: sourcesSchema.parse(secrets),
+    secret: (secrets ?? []).map(({ source }) => source),
   };
-  const external = Object.entries(used).flatMap(([kind, keys]) => {
-    const declared = resourcesSchema.parse(model[`${kind}s`]);
-    return keys.flatMap((key) => {
+  const external = (['network', 'volume', 'secret'] as const).flatMap((kind) => {
+    const declared = model[`${kind}s`] ?? {};
+    return used[kind].flatMap((key) => {
       const { name, external: isExternal, driver } = declared[key] ?? {};
       if (isExternal) return name === CLUSTER_NETWORK ? [] : [`the ${kind} ${name ?? key}`];
       const isSpecial = kind === 'network' && driver && driver !== 'bridge';
@@ -55,9 +33,12 @@ function resourceNeeds(model: ProjectModel, { networks, volumes, secrets }: Proj
 }
 
 function hardwareNeeds({ devices, gpus, deploy, runtime, platform }: ProjectService): string[] {
+  const sources = (devices ?? []).flatMap((device) =>
+    typeof device === 'string' ? device : (device.source ?? []),
+  );
   return [
-    ...sourcesSchema.parse(devices).map((device) => `the device ${device.split(':')[0]}`),
-    ...(gpus || gpuRequestSchema.safeParse(deploy).success ? ['a GPU'] : []),
+    ...sources.map((device) => `the device ${device.split(':')[0]}`),
+    ...(gpus || deploy?.resources?.reservations?.devices?.length ? ['a GPU'] : []),
     ...(runtime && runtime !== 'runc' ? [`the Docker runtime ${runtime}`] : []),
     ...(platform ? [`the platform ${platform}`] : []),
   ];

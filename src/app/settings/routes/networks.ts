@@ -2,8 +2,8 @@ import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import { nodePorts, reservedPortOwner } from '../../../lib/node-ports.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import type { SettingsContext } from '../context.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import { joinedText, startedServices } from './services.ts';
 
 /** The usual names of the network that a host's reverse proxy shares with its apps. */

@@ -1,13 +1,18 @@
 import { nodePorts, reservedPortOwner } from '../../../lib/node-ports.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import type { ProjectModel, ProjectPort, ProjectService } from '../model.ts';
+import {
+  type ProjectModel,
+  type ProjectPort,
+  type ProjectService,
+  serviceLabelsOf,
+} from '../../compose/model.ts';
 import type { SummaryPort } from '../summary.ts';
 import { isDatabasePort, isPrivateStore } from './known-images.ts';
 import { portInText } from './proxy-labels.ts';
 import { isStartedService } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
-import { hostPortOf, isTcpPort, tlsTwinOf } from './web-ports.ts';
+import { containerPortOf, hostPortOf, isTcpPort, tlsTwinOf } from './web-ports.ts';
 
 /** Each port has its own sections in HAProxy on every node, so longer ranges stay on the master. */
 const MAX_PROXIED_RANGE = 20;
@@ -110,7 +115,7 @@ function isBehindDomain(
   // HTTP/3 uses the HTTPS port over UDP.
   if (!isTcpPort(port) && hostPortOf(port) !== 443) return false;
   return sites.some(
-    (site) => site.via === name && [site.port, tlsTwinOf(service, site.port)].includes(port.target),
+    (site) => site.via === name && [site.port, tlsTwinOf(service, site.port)].includes(containerPortOf(port)),
   );
 }
 
@@ -128,7 +133,7 @@ function reachOf(
   // A tenant has no access to the node's loopback interface.
   if (isLoopback(port)) return isTenant ? 'closed' : 'loopback';
   if (isMultiNode(service))
-    return service.labels?.['covey.nodes']?.trim() === 'all' ? 'every-node' : 'master';
+    return serviceLabelsOf(service)['covey.nodes']?.trim() === 'all' ? 'every-node' : 'master';
   const isOnAllAddresses = ['', '0.0.0.0'].includes(addressOf(port));
   return isTcpPort(port) && isOnAllAddresses && !service.network_mode ? 'every-node' : 'master';
 }
@@ -161,7 +166,7 @@ function rangesOf(name: string, service: ProjectService, options: PortOptions): 
 function continues({ first, ports: { length } }: PortRange, port: ProjectPort): boolean {
   const start = hostPortOf(first);
   return (
-    port.target === first.target + length &&
+    containerPortOf(port) === containerPortOf(first) + length &&
     hostPortOf(port) === (start === undefined ? undefined : start + length) &&
     isTcpPort(port) === isTcpPort(first) &&
     addressOf(port) === addressOf(first)
@@ -174,7 +179,7 @@ function addRange(plan: PortPlan, range: PortRange, service: ProjectService): vo
   const start = hostPortOf(first);
   const published = start === undefined ? '' : span(start);
   const protocol = first.protocol ?? 'tcp';
-  plan.ports.push({ service: name, published, target: span(first.target), protocol, reach });
+  plan.ports.push({ service: name, published, target: span(containerPortOf(first)), protocol, reach });
   const subject = `${name}:${published}/${protocol}`;
   if (reach === 'master' && !isMultiNode(service))
     plan.warnings.push(
@@ -185,7 +190,7 @@ function addRange(plan: PortPlan, range: PortRange, service: ProjectService): vo
       }),
     );
   if (reach !== 'every-node') return;
-  if (isDatabasePort(first.target) || isPrivateStore(service.image))
+  if (isDatabasePort(containerPortOf(first)) || isPrivateStore(service.image))
     plan.warnings.push(
       createWarning('database-port-open', {
         subject,
@@ -199,8 +204,8 @@ function addRange(plan: PortPlan, range: PortRange, service: ProjectService): vo
 function addProxiedPort(plan: PortPlan, service: string, port: ProjectPort): void {
   const published = hostPortOf(port) ?? 0;
   const other = plan.proxied.find((each) => each.published === published);
-  if (other === undefined) plan.proxied.push({ service, published, target: port.target });
-  else if (other.service !== service || other.target !== port.target)
+  if (other === undefined) plan.proxied.push({ service, published, target: containerPortOf(port) });
+  else if (other.service !== service || other.target !== containerPortOf(port))
     plan.problems.push(
       `Port ${published} is published for both ${other.service}:${other.target} and ${service}:${port.target}. Change one of them, or close both with \`--unpublish ${published}\`.`,
     );

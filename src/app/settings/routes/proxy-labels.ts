@@ -1,4 +1,4 @@
-import type { ProjectService } from '../model.ts';
+import { type ProjectService, serviceLabelsOf } from '../../compose/model.ts';
 import { splitList } from './labels/route.ts';
 
 /** A site that a service declares for another reverse proxy. Its values are not validated. */
@@ -15,10 +15,12 @@ type Values = Readonly<Record<string, string | null>>;
  * inference of upstreams. A release infers them again in a failover, so new evidence could change a
  * running app. `labels/` reads the complete routes.
  */
-export function labelledSitesOf({ labels, environment }: ProjectService): LabelledSite[] {
+export function labelledSitesOf(service: ProjectService): LabelledSite[] {
+  const labels = serviceLabelsOf(service);
+  const { environment } = service;
   return [
-    ...traefikSites(labels ?? {}),
-    ...caddySites(labels ?? {}),
+    ...traefikSites(labels),
+    ...caddySites(labels),
     ...virtualHostSites(environment ?? {}),
     ...coolifySites(environment ?? {}),
   ];

@@ -1,12 +1,13 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel } from '../../compose/model.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
 import type { SettingsContext } from '../context.ts';
 import { domainAddress } from '../domain.ts';
 import { declaredSettings } from '../extension.ts';
-import type { ProjectModel, SettingsStageResult } from '../model.ts';
 import type { DomainSetting } from '../settings.ts';
+import type { SettingsStageResult } from '../stage.ts';
 import { generateCaddyfile } from './caddyfile.ts';
 import { guessUpstream } from './candidates.ts';
 import { mailPortWarnings, ownProxyWarnings } from './client-addresses.ts';

@@ -1,4 +1,4 @@
-import type { ProjectModel, ProjectService } from '../model.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 
 export type NamedService = [name: string, service: ProjectService];
 

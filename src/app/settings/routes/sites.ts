@@ -2,8 +2,8 @@ import { asCoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel } from '../../compose/model.ts';
 import { domainAddress, formatDomain, parseDomain } from '../domain.ts';
-import type { ProjectModel } from '../model.ts';
 import type { DomainSetting } from '../settings.ts';
 import type { SettingsQuestion } from '../summary.ts';
 import {

@@ -1,7 +1,7 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { isTimeZoneFile } from '../data/classify.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import { isOnClusterNetwork } from './networks.ts';
 import { isStartedService } from './services.ts';
 

@@ -1,4 +1,4 @@
-import type { ProjectPort, ProjectService } from '../model.ts';
+import type { ProjectPort, ProjectService } from '../../compose/model.ts';
 import { describeImage, isHttpsPort, mayBeLastResort, mayServeHttp } from './known-images.ts';
 import { labelledSitesOf, portInText } from './proxy-labels.ts';
 import { joinedText } from './services.ts';
@@ -13,7 +13,11 @@ export const isTcpPort = ({ protocol }: ProjectPort): boolean => (protocol ?? 't
 export const hostPortOf = ({ published }: ProjectPort): number | undefined =>
   portInText(String(published ?? '').split('-')[0]);
 
-const publishedTcp = ({ ports }: ProjectService): ProjectPort[] => (ports ?? []).filter(isTcpPort);
+/** Returns the port in the container. Compose omits the value 0. */
+export const containerPortOf = ({ target }: ProjectPort): number => Number(target ?? 0);
+
+const publishedTcp = ({ ports }: ProjectService): (ProjectPort & { target: number })[] =>
+  (ports ?? []).filter(isTcpPort).map((port) => ({ ...port, target: containerPortOf(port) }));
 
 /** Returns the container port that the service publishes as `hostPort`. */
 export const targetOfHostPort = (service: ProjectService, hostPort: number): number | undefined =>
@@ -82,7 +86,7 @@ export function webPortsOf(service: ProjectService): { evidence: PortEvidence; p
 
 /** Few web servers use the same port for UDP, but most DNS, game and media servers do. */
 const isAlsoUdp = ({ ports }: ProjectService, port: number): boolean =>
-  (ports ?? []).some((each) => each.target === port && !isTcpPort(each)) && !isHttpsPort(port);
+  (ports ?? []).some((each) => containerPortOf(each) === port && !isTcpPort(each)) && !isHttpsPort(port);
 
 /** Returns the published ports that could serve a site, including those that are unusual for HTTP. */
 export const lastResortPortsOf = (service: ProjectService): number[] =>

@@ -5,9 +5,9 @@ import { siteAddresses } from '../../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../../render/caddyfile/app.ts';
 import { argTexts, type Directive, withoutMatcher } from '../../../render/caddyfile/ast.ts';
 import { withoutSnippets } from '../../../render/caddyfile/snippets.ts';
+import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { ROUTE_VARIABLES, type RouteVariable } from '../../definition/service-routes.ts';
 import { upstreamsOf } from '../../definition/sites.ts';
-import type { ProjectModel, ProjectService } from '../model.ts';
 import { isOnClusterNetwork } from './networks.ts';
 import { joinedText, startedServices } from './services.ts';
 

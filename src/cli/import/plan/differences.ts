@@ -1,5 +1,5 @@
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { unescapeText } from '../../../app/definition/model-text.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
 import type { HostContainer } from '../discover/containers.ts';
 
 /** Returns a sentence for each way in which the containers differ from the compose file. */

@@ -1,5 +1,5 @@
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { declaredSettings } from '../../../app/settings/extension.ts';
-import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import { originText, type UploadOrigin, uploadOriginSchema } from '../../../app/settings/upload-origin.ts';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -77,7 +77,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
     const { commit, warnings } = await upload(source.root);
     printLocalWarnings(session, app, warnings);
 
-    const { services } = projectModelSchema.parse(analysis.config ?? {});
+    const services = analysis.config?.services ?? {};
     const images = Object.fromEntries(
       Object.entries(serviceImagesOf(project)).filter(([name]) => name in services),
     );

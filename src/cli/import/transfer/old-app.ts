@@ -1,4 +1,4 @@
-import type { ProjectModel } from '../../../app/settings/model.ts';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { retry } from '../../../lib/retry.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';

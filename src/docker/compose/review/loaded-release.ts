@@ -1,5 +1,4 @@
 import { posix } from 'node:path';
-import { z } from 'zod';
 import { NODE_SCRIPTS } from '../../../app/catalog/review/host-access.ts';
 import {
   dockerfilePathsOf,
@@ -16,8 +15,6 @@ import { readReleaseSettings, writeReleaseSettings } from '../release-settings.t
 
 const MAX_REVIEWED_FILE_BYTES = 4 * 1024 * 1024;
 
-const modelSchema = z.looseObject({ services: z.record(z.string(), z.looseObject({})).default({}) });
-
 /** An unpinned release on this node. */
 export interface ReviewedRelease extends Pick<LoadedRelease, 'project' | 'driver' | 'domains'> {
   dir: string;
@@ -29,8 +26,7 @@ export async function loadReleaseForReview(
   compose: Pick<Compose, 'config'>,
   { dir, signal, ...release }: ReviewedRelease,
 ): Promise<LoadedRelease> {
-  const load = async (allProfiles: boolean) =>
-    modelSchema.parse(await compose.config(dir, release.project, { signal, allProfiles }));
+  const load = (allProfiles: boolean) => compose.config(dir, release.project, { signal, allProfiles });
   const [active, model] = await withAllBuilds(dir, () => Promise.all([load(false), load(true)]));
   const paths = new Map<string, ResolvedPath>();
   for (const path of reviewedPathsOf(model)) paths.set(path, await resolveModelPath(dir, path));

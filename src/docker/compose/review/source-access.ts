@@ -24,7 +24,7 @@ export async function sourceAccessOf(
 ): Promise<SourceAccess> {
   const stored = (await readReleaseSettings(dir))?.settings;
   const settings = stored ?? { path: '', files: [] };
-  const checkout = openCheckout(dir, async () => undefined);
+  const checkout = openCheckout(dir);
   const { values, builtIn } = await compose.values(dir, project, { signal });
   const dotEnv = posix.join(settings.path, ENV_FILE);
   const usesBuiltIn = (text: string) => referencedNames(text).some((name) => builtIn.includes(name));

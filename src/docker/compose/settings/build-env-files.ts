@@ -1,9 +1,8 @@
 import { posix } from 'node:path';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { unescapeText } from '../../../app/definition/model-text.ts';
-import { projectModelSchema } from '../../../app/settings/model.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import type { AppVariable } from '../../../app/settings/variables.ts';
-import { isJsonObject } from '../../../lib/json.ts';
 import { openCheckout } from '../checkout.ts';
 import { ENV_FILE, withoutCoveyLines } from '../release-files.ts';
 import { composeEnvFile, formatEnvFile } from './env-texts.ts';
@@ -17,7 +16,7 @@ export type EnvFileTexts = ReadonlyMap<string, string>;
  * in a context if a Dockerfile names it, or if the upload's CLI has warned about builds that copy it.
  */
 export async function envFilesForBuilds(
-  model: unknown,
+  model: ProjectModel,
   { root, settings }: { root: string; settings: AppSettings },
   variables: readonly AppVariable[],
 ): Promise<{ all: EnvFileTexts; inContexts: EnvFileTexts }> {
@@ -37,10 +36,10 @@ export async function envFilesForBuilds(
 }
 
 /** Returns the words and path segments in the instructions that read from a build context. */
-async function dockerfileWordsOf(model: unknown, root: string): Promise<string[]> {
-  const { read, leaves } = openCheckout(root, async () => model);
-  const texts = Object.values(projectModelSchema.parse(model).services).map(async ({ build }) => {
-    if (!isJsonObject(build)) return '';
+async function dockerfileWordsOf(model: ProjectModel, root: string): Promise<string[]> {
+  const { read, leaves } = openCheckout(root);
+  const texts = Object.values(model.services).map(async ({ build }) => {
+    if (!build) return '';
     if (typeof build.dockerfile_inline === 'string') return build.dockerfile_inline;
     const path = posix.resolve(root, `${build.context}`, `${build.dockerfile ?? 'Dockerfile'}`);
     const file = posix.relative(root, unescapeText(path));

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { z } from 'zod';
+import type { ProjectBuild, ProjectModel } from '../../../app/compose/model.ts';
 import { mapModelStrings } from '../../../app/definition/model-text.ts';
 import { dockerfileSources } from '../../../lib/dockerfile-sources.ts';
 import {
@@ -12,25 +12,7 @@ import { builtImageName, shortImageName } from '../../images/image-name.ts';
 import { imageReferencesIn, readBuildRecipe } from '../base-images.ts';
 import { openCheckout } from '../checkout.ts';
 import { unescapeDollars } from '../model.ts';
-import { secretReference } from '../secret-files.ts';
 import type { EnvFileTexts } from './build-env-files.ts';
-
-const buildSchema = z.looseObject({
-  context: z.string(),
-  dockerfile: z.string().nullish(),
-  dockerfile_inline: z.string().nullish(),
-  additional_contexts: z.record(z.string(), z.string()).nullish(),
-  secrets: z.array(secretReference).nullish(),
-});
-type Build = z.output<typeof buildSchema>;
-
-const modelSchema = z.object({
-  services: z.record(
-    z.string(),
-    z.object({ image: z.string().nullish(), platform: z.string().nullish(), build: buildSchema.nullish() }),
-  ),
-  secrets: z.record(z.string(), z.looseObject({ file: z.string().nullish() })).nullish(),
-});
 
 interface BuildSource {
   root: string;
@@ -42,9 +24,9 @@ interface BuildSource {
  * Returns, by service, everything besides the commit that determines the result of its build. The
  * values contain variables, and are only meant to be compared with those of another release.
  */
-export async function buildInputsOf(model: unknown, source: BuildSource): Promise<Map<string, unknown>> {
+export async function buildInputsOf(model: ProjectModel, source: BuildSource): Promise<Map<string, unknown>> {
   const { root, project, envFiles } = source;
-  const { services, secrets } = modelSchema.parse(unescapeDollars(model));
+  const { services, secrets } = unescapeDollars(model);
   const inputs = new Map<string, unknown>();
   const linked = new Set<string>();
   for (const [name, { build, platform }] of Object.entries(services)) {
@@ -75,17 +57,20 @@ const comparableName = (image: string): string =>
 
 /** Returns the paths of the stored env files that any build may read, from a context or as a secret. */
 export async function envFilesReadByBuilds(
-  model: unknown,
+  model: ProjectModel,
   source: Omit<BuildSource, 'project'>,
 ): Promise<string[]> {
   const { root } = source;
-  const { services, secrets } = modelSchema.parse(unescapeDollars(model));
-  const { read, leaves } = openCheckout(root, async () => undefined);
+  const { services, secrets } = unescapeDollars(model);
+  const { read, leaves } = openCheckout(root);
   const files: string[] = [];
   for (const { build } of Object.values(services)) {
     if (!build) continue;
     // The tenant policy has not been applied yet, so nothing outside the source is read.
-    const path = posix.relative(root, posix.resolve(root, build.context, build.dockerfile ?? 'Dockerfile'));
+    const path = posix.relative(
+      root,
+      posix.resolve(root, build.context ?? '', build.dockerfile ?? 'Dockerfile'),
+    );
     const dockerfile = build.dockerfile_inline ?? ((await leaves(path)) ? undefined : await read(path));
     const copied = await copiedEnvFiles(build, dockerfile, source);
     const secretFiles = (build.secrets ?? []).flatMap(({ source: key }) => secrets?.[key]?.file ?? []);
@@ -96,11 +81,13 @@ export async function envFilesReadByBuilds(
 
 /** Returns the stored env files that a build may read from its contexts. */
 async function copiedEnvFiles(
-  { context, dockerfile: path, additional_contexts: others }: Build,
+  build: ProjectBuild,
   dockerfile: string | undefined,
   { root, envFiles }: Omit<BuildSource, 'project'>,
 ): Promise<EnvFileTexts> {
-  const { read, leaves } = openCheckout(root, async () => undefined);
+  const { dockerfile: path, additional_contexts: others } = build;
+  const context = build.context ?? '';
+  const { read, leaves } = openCheckout(root);
   const readInContext = async (name: string) => {
     const file = posix.relative(root, posix.resolve(root, context, name));
     return (await leaves(file)) ? undefined : read(file);

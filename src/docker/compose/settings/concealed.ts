@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { z } from 'zod';
+import { type ProjectModel, storedModelSchema } from '../../../app/compose/model.ts';
 import { mapModelStrings, unescapeText } from '../../../app/definition/model-text.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -18,12 +19,10 @@ const contentSchema = z.object({
   strings: z.array(z.string()),
   files: z.array(valueFileSchema),
   /** The model before pinning, with the services that run. */
-  declared: z.unknown(),
+  declared: storedModelSchema,
 });
 
-const encryptedSchema = z.looseObject({
-  [VALUES_KEY]: z.object({ iv: z.base64(), tag: z.base64(), data: z.base64() }),
-});
+const encryptedSchema = z.object({ iv: z.base64(), tag: z.base64(), data: z.base64() });
 
 /** Compose rejects the file with this placeholder, instead of using an empty string. */
 const placeholderOf = (index: number): string => `\${COVEY_VALUE_${index}?}`;
@@ -65,7 +64,7 @@ export function concealValues(
   { model, files, declared }: RevealedRelease,
   set: VariableSet | undefined,
   literals: ReadonlySet<string>,
-): object {
+): ProjectModel {
   const values = new Set(set?.variables.map(({ value }) => value));
   const strings: string[] = [];
   const concealed = mapModelStrings(model, (text, keys) => {
@@ -78,22 +77,26 @@ export function concealValues(
   const data = Buffer.concat([cipher.update(JSON.stringify({ strings, files, declared })), cipher.final()]);
   const tag = cipher.getAuthTag().toString('base64');
   return {
-    ...Object(concealed),
+    ...concealed,
     [VALUES_KEY]: { iv: iv.toString('base64'), tag, data: data.toString('base64') },
   };
 }
 
 export interface RevealedRelease {
   /** The model that starts the containers. */
-  model: unknown;
+  model: ProjectModel;
   files: readonly ValueFile[];
-  declared: unknown;
+  declared: ProjectModel;
 }
 
 /** Reverses `concealValues`. Errors: `invalid` if the pinned file was edited or the key is wrong. */
-export function revealValues(pinned: unknown, set: VariableSet | undefined): RevealedRelease {
+export function revealValues(
+  pinned: ProjectModel | undefined,
+  set: VariableSet | undefined,
+): RevealedRelease {
   try {
-    const { [VALUES_KEY]: encrypted, ...concealed } = encryptedSchema.parse(pinned);
+    const { [VALUES_KEY]: stored, ...concealed } = pinned ?? { services: {} };
+    const encrypted = encryptedSchema.parse(stored);
     const iv = Buffer.from(encrypted.iv, 'base64');
     const decipher = createDecipheriv('aes-256-gcm', keyOfVariables(set), iv, { authTagLength: 16 });
     decipher.setAuthTag(Buffer.from(encrypted.tag, 'base64'));

@@ -1,11 +1,10 @@
 import { chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { escapeText, mapModelStrings, unescapeText } from '../../../app/definition/model-text.ts';
-import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import { type AppSettings, RELEASE_SETTINGS_FILE } from '../../../app/settings/settings.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { MINUTE_MS } from '../../../lib/durations.ts';
-import { isJsonObject } from '../../../lib/json.ts';
 import { temporaryPathBeside } from '../../../lib/release-dirs.ts';
 import { PINNED_FILE } from '../pinned.ts';
 import { VALUES_LINK } from '../release-files.ts';
@@ -53,16 +52,15 @@ const COPY_TIMEOUT_MS = 10 * MINUTE_MS;
  * temporary tree of hard links replaces each context that is the release's root or has such a file.
  */
 export async function withSourceOnlyContexts<T>(
-  model: unknown,
+  model: ProjectModel,
   {
     root,
     settings,
     envFiles,
     signal,
   }: ReleaseRoot & { envFiles: EnvFileTexts; signal: AbortSignal | undefined },
-  work: (model: unknown) => Promise<T>,
+  work: (model: ProjectModel) => Promise<T>,
 ): Promise<T> {
-  const declared = projectModelSchema.parse(model);
   const temporary = temporaryPathBeside(root, 'building');
   const copy = posix.join(temporary, 'source');
   let isNeeded = false;
@@ -73,13 +71,13 @@ export async function withSourceOnlyContexts<T>(
     isNeeded = true;
     return escapeText(posix.join(copy, context));
   };
-  const services = Object.entries(declared.services).map(([name, service]) => {
-    if (!isJsonObject(service.build)) return [name, service];
+  const services = Object.entries(model.services).map(([name, service]) => {
+    if (!service.build) return [name, service];
     const { context, additional_contexts: others } = service.build;
     const build = {
       ...service.build,
       ...(typeof context === 'string' && { context: replace(context) }),
-      ...(isJsonObject(others) && { additional_contexts: mapModelStrings(others, replace) }),
+      ...(others && { additional_contexts: mapModelStrings(others, replace) }),
     };
     return [name, { ...service, build }];
   });
@@ -93,7 +91,7 @@ export async function withSourceOnlyContexts<T>(
     for (const name of [isUpload(settings) ? '.git' : RELEASE_SETTINGS_FILE, PINNED_FILE, VALUES_LINK])
       await rm(posix.join(copy, name), { recursive: true, force: true });
     for (const [file, text] of envFiles) await replaceLinkedFile(posix.join(copy, file), text);
-    return await work({ ...declared, services: Object.fromEntries(services) });
+    return await work({ ...model, services: Object.fromEntries(services) });
   } finally {
     await rm(temporary, { recursive: true, force: true });
   }

@@ -1,9 +1,6 @@
-import { z } from 'zod';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { escapeText } from '../../../app/definition/model-text.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
 import { SECRET_VALUE_KEY } from './variable-findings.ts';
-
-const sources = z.record(z.string(), z.looseObject({ environment: z.string().nullish() })).nullish();
 
 /**
  * Fills in the values that compose would read only when it starts a container: those of secrets and
@@ -14,13 +11,13 @@ export function fillSources(model: ProjectModel, values: ReadonlyMap<string, str
     const value = values.get(name ?? '');
     return value === undefined ? undefined : escapeText(value);
   };
-  const secrets = Object.entries(sources.parse(model.secrets) ?? {}).map(([key, declared]) => {
-    const { [SECRET_VALUE_KEY]: _, content: __, ...secret } = declared;
+  const secrets = Object.entries(model.secrets ?? {}).map(([key, declared]) => {
+    const { [SECRET_VALUE_KEY]: _, content: __, ...secret } = declared ?? {};
     const value = escaped(secret.environment);
     return [key, value === undefined ? secret : { ...secret, [SECRET_VALUE_KEY]: value }];
   });
-  const configs = Object.entries(sources.parse(model.configs) ?? {}).map(([key, config]) => {
-    const { environment, ...rest } = config;
+  const configs = Object.entries(model.configs ?? {}).map(([key, config]) => {
+    const { environment, ...rest } = config ?? {};
     const content = escaped(environment);
     return [key, content === undefined ? config : { ...rest, content }];
   });

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { renameVariables } from '../../../app/definition/interpolation.ts';
 import { escapeText, mapModelStrings } from '../../../app/definition/model-text.ts';
 import { applySettings } from '../../../app/settings/apply.ts';
 import { DOMAIN_VARIABLE, domainVariableOf } from '../../../app/settings/domain.ts';
-import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import { appSummarySchema, SUMMARY_KEY } from '../../../app/settings/summary.ts';
 import { type AppVariable, variablesOfFile } from '../../../app/settings/variables.ts';
@@ -155,7 +155,7 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
       driver,
       mounts,
     };
-    return withFindings(projectModelSchema.parse(applySettings(model, context)), findings);
+    return withFindings(applySettings(model, context), findings);
   }
 
   return { scan, envFiles, load };
@@ -199,7 +199,7 @@ async function loadThroughView(
     const { model: viewed, warnings: buildWarnings } = await withoutUnavailableBuilds(revealed, viewedSource);
     return {
       buildWarnings,
-      declared: withoutReservedKeys(projectModelSchema.parse(mapModelStrings(viewed, view.toSource))),
+      declared: withoutReservedKeys(mapModelStrings(viewed, view.toSource)),
       mounts: await collectMountFacts(viewed, viewedSource, release.settings),
       fileProblems: await missingFileProblems(viewed, viewedSource),
     };
@@ -245,7 +245,7 @@ function withMissingNames(thrown: unknown, names: readonly string[], release: Re
 /** Removes the extensions that covey writes into models, so that a source cannot forge them. */
 function withoutReservedKeys(model: ProjectModel): ProjectModel {
   const entries = Object.entries(model).filter(([key]) => !key.startsWith('x-covey-'));
-  return projectModelSchema.parse(Object.fromEntries(entries));
+  return { ...Object.fromEntries(entries), services: model.services };
 }
 
 /** The settings select the profiles, so no later command has to name them. */

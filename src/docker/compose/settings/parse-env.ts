@@ -1,6 +1,5 @@
 import { stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { z } from 'zod';
 import { CoveyError } from '../../../lib/errors.ts';
 import { ignoreMissing } from '../../../lib/files.ts';
 import { MAX_ENV_FILE_BYTES } from '../../../lib/input-rules.ts';
@@ -35,12 +34,6 @@ export async function readEnvText(root: string, file: string): Promise<string | 
   return text && file === ENV_FILE ? withoutCoveyLines(text) : text;
 }
 
-const printedSchema = z.object({
-  services: z.object({
-    env: z.object({ environment: z.record(z.string(), z.string().nullable()).nullish() }),
-  }),
-});
-
 /**
  * Lets compose parse an env file. References to `${PWD}` and `${HOME}` become `.` and `~`, which
  * mean the same on every machine. Errors: `invalid`, which does not quote the file.
@@ -61,7 +54,7 @@ export async function parseEnvText(
     const flags = [...project, '--env-file', join(scratch, 'known')];
     return runComposeConfig(call, { flags, home: '~', pwd: '.' }, { input });
   }).catch((thrown) => Promise.reject(syntaxError(file, thrown)));
-  const { environment } = printedSchema.parse(unescapeDollars(parseModel(stdout))).services.env;
+  const { environment } = unescapeDollars(parseModel(stdout)).services.env ?? {};
   const entries = Object.entries(environment ?? {});
   return new Map(entries.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const])));
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import { SUMMARY_KEY } from '../../../app/settings/summary.ts';
 import type { AppVariable, VariableSet } from '../../../app/settings/variables.ts';
@@ -10,7 +10,7 @@ import { CoveyError, ignoreCode } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { readKeptMounts, withKeptMounts } from '../kept-mounts.ts';
-import { type LoadOptions, loadComposeModel } from '../load-model.ts';
+import { type LoadOptions, loadComposeModel, withMissingEntries } from '../load-model.ts';
 import { serializeModel, unescapeDollars } from '../model.ts';
 import type { OpenedRelease, Redact, RunCompose, RunnableModel } from '../opened-release.ts';
 import { declaredImagesOf, PINNED_FILE } from '../pinned.ts';
@@ -20,6 +20,7 @@ import {
   isPinnedRelease,
   MOUNT_POINTS_KEY,
   readPinnedModel,
+  requirePinnedModel,
   VALUES_LINK,
   writePinnedModel,
 } from '../release-files.ts';
@@ -88,10 +89,10 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
     return holder.version === undefined ? undefined : requireStore().read(holder, call.signal);
   }
 
-  const redactorOf = (model: unknown, set: VariableSet | undefined): Redact =>
+  const redactorOf = (model: ProjectModel | undefined, set: VariableSet | undefined): Redact =>
     createValueRedactor(set?.variables ?? [], [release.app, project, ...serviceAndImageNames(model)]);
 
-  const runnable = (model: unknown, set: VariableSet | undefined): RunnableModel => ({
+  const runnable = (model: ProjectModel, set: VariableSet | undefined): RunnableModel => ({
     load: async () => model,
     run: (args, { input = serializeModel(withoutSummary(model)), ...options }) =>
       run(args, { ...options, input, redact: redactorOf(model, set) }),
@@ -105,8 +106,8 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
     const load = async (otherProfiles?: readonly string[]): Promise<ProjectModel> => {
       const model = await opened.load(otherProfiles);
       const isolated = preview && toPreviewModel(model, { ...preview, project, dir });
-      const summarized = isolated && { [SUMMARY_KEY]: model[SUMMARY_KEY], ...Object(isolated) };
-      return withValueFileNames(projectModelSchema.parse(summarized ?? model), fileContext);
+      const summarized = isolated && { [SUMMARY_KEY]: model[SUMMARY_KEY], ...isolated };
+      return withValueFileNames(summarized ?? model, fileContext);
     };
     const active = await load();
     return { opened, fileContext, active, all: () => withInactiveServices(active, opened, load) };
@@ -140,7 +141,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
     const set = await readVariables();
     if (!fromSource && (await isPinned())) {
       const { declared, model } = await reveal(set);
-      return { model: allProfiles ? { ...Object(declared), ...Object(model) } : declared, set };
+      return { model: allProfiles ? { ...declared, ...model } : declared, set };
     }
     const { active, all } = await loadSource(set);
     return { model: allProfiles ? await all() : active, set };
@@ -162,7 +163,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
 
     async structure() {
       if (!(await isPinned())) return (await loadDeclared()).model;
-      const pinned = projectModelSchema.parse(await readPinnedModel(dir));
+      const pinned = await requirePinnedModel(dir);
       const running = Object.entries(pinned.services).filter(([, { profiles }]) => !profiles?.length);
       return { ...pinned, services: Object.fromEntries(running) };
     },
@@ -237,12 +238,15 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
 }
 
 /** Returns the names of a model's services and images. The model may be pinned or missing. */
-const serviceAndImageNames = (model: unknown): string[] =>
-  Object.entries(declaredImagesOf(model ?? {}, '')).flatMap(([service, { name }]) => [service, name]);
+const serviceAndImageNames = (model: ProjectModel | undefined): string[] =>
+  Object.entries(declaredImagesOf(model ?? { services: {} }, '')).flatMap(([service, { name }]) => [
+    service,
+    name,
+  ]);
 
 /** The summary is not compose's business, and its sentences may contain `$`. */
-export function withoutSummary(model: unknown): unknown {
-  const { [SUMMARY_KEY]: _, ...rest } = Object(model);
+export function withoutSummary(model: ProjectModel): ProjectModel {
+  const { [SUMMARY_KEY]: _, ...rest } = model;
   return rest;
 }
 
@@ -261,11 +265,7 @@ async function withInactiveServices(
   const models = [await loadIfValid(inactive)];
   if (models[0] === undefined && inactive.length > 1)
     for (const name of inactive) models.push(await loadIfValid([name]));
-  const merged = { ...active };
-  for (const model of models)
-    for (const section of ['services', 'networks', 'volumes', 'secrets', 'configs'])
-      if (model?.[section]) merged[section] = { ...Object(model[section]), ...Object(merged[section]) };
-  return merged;
+  return models.reduce<ProjectModel>(withMissingEntries, active);
 }
 
 /** Creates an empty file for each that is missing. Docker cannot, if the directory is read-only. */

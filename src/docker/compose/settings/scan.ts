@@ -9,7 +9,8 @@ import type { AppSettings } from '../../../app/settings/settings.ts';
 import { parseYamlNodes, type YamlNode, yamlPairsOf } from '../../../app/tenant/yaml-nodes.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { escapesDirectory } from '../checkout.ts';
-import { loadComposeModel } from '../load-model.ts';
+import { printComposeConfig } from '../load-model.ts';
+import { parseConfigOutput } from '../model.ts';
 import { ENV_FILE } from '../release-files.ts';
 import { readComposeText } from './compose-text.ts';
 import { type DockerCall, runComposeConfig } from './config-command.ts';
@@ -267,7 +268,8 @@ async function printWithCompose(root: string, file: string, call: DockerCall): P
   const flags = ['--project-name', 'scan', '--env-file', '/dev/null', '--file', posix.join(root, file)];
   const configFlags = ['--no-interpolate', '--no-path-resolution', '--no-normalize', '--no-consistency'];
   const config = () => runComposeConfig(call, { flags, configFlags, home: '~', pwd: '.' });
-  return JSON.stringify(await loadComposeModel({ dir: root, file, config }));
+  const { stdout } = await printComposeConfig({ dir: root, file, config });
+  return JSON.stringify(parseConfigOutput(stdout));
 }
 
 async function assertInSource(root: string, path: string, subject: string): Promise<void> {

@@ -1,5 +1,5 @@
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { escapeText } from '../../../app/definition/model-text.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
 import { splitVariableName } from '../../../app/settings/service-variables.ts';
 import { type AppVariable, PREVIEW_VARIABLE_PREFIX } from '../../../app/settings/variables.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';

@@ -1,10 +1,9 @@
 import { readFile, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { z } from 'zod';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { NODE_VARIABLES } from '../../../app/definition/interpolation.ts';
 import { unescapeText } from '../../../app/definition/model-text.ts';
 import { differenceFor } from '../../../app/settings/differences.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
 import { mountedPathsOf } from '../../../app/settings/model-differences.ts';
 import { startedServices } from '../../../app/settings/routes/services.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
@@ -80,12 +79,6 @@ function servicesWithEnvFiles(model: ProjectModel, { root, variables }: ScannedS
   );
 }
 
-const buildSchema = z.object({
-  context: z.string(),
-  dockerfile: z.string().default('Dockerfile'),
-  dockerfile_inline: z.string().optional(),
-});
-
 const USES_GIT = /^[^#\n]*(\bgit +(describe|rev-parse|rev-list|log|submodule)\b|[\s="]\.git[\s/,"])/m;
 const MAX_DOCKERFILE_BYTES = 256 * 1024;
 const CLONES = /\bgit +clone\b/;
@@ -97,9 +90,12 @@ async function servicesBuiltWithGit(
   if (!isLocal && release.settings.source?.kind !== 'upload') return [];
   const names: string[] = [];
   for (const [name, service] of startedServices(model)) {
-    const build = buildSchema.safeParse(service.build).data;
-    if (!build?.context.startsWith('/')) continue;
-    const file = posix.relative(root, unescapeText(posix.resolve(build.context, build.dockerfile)));
+    const { build } = service;
+    if (!build?.context?.startsWith('/')) continue;
+    const file = posix.relative(
+      root,
+      unescapeText(posix.resolve(build.context, build.dockerfile ?? 'Dockerfile')),
+    );
     const text = build.dockerfile_inline ?? (await readDockerfile(root, file));
     if (USES_GIT.test(text) && !CLONES.test(text)) names.push(name);
   }

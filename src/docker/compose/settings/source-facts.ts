@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { z } from 'zod';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { unescapeText } from '../../../app/definition/model-text.ts';
 import type { MountFacts } from '../../../app/settings/context.ts';
 import { normalizeMountPath, subpathOf } from '../../../app/settings/data/mount-paths.ts';
@@ -26,49 +26,21 @@ const MAX_ENTRIES = 200;
 /** These names differ between a user's directory and a release. */
 const UNLISTED_NAMES = ['.git', ENV_FILE, UPLOAD_MANIFEST_FILE];
 
-const text = z.string().nullish();
-const fileSources = z.record(z.string(), z.object({ file: text }).nullable()).nullish();
-const build = z.object({
-  context: text,
-  dockerfile: text,
-  dockerfile_inline: text,
-  additional_contexts: z.record(z.string(), z.string()).nullish(),
-});
-const pathsSchema = z.object({
-  services: z
-    .record(
-      z.string(),
-      z.object({
-        build: build.nullish(),
-        volumes: z.array(z.object({ type: text, source: text })).nullish(),
-      }),
-    )
-    .default({}),
-  volumes: z
-    .record(
-      z.string(),
-      z.object({ driver_opts: z.object({ device: z.unknown() }).partial().nullish() }).nullable(),
-    )
-    .nullish(),
-  secrets: fileSources,
-  configs: fileSources,
-});
-
 /**
  * Returns the facts about each mounted path, by its path in the source's model.
  * @param model the model with the paths of the view
  */
 export async function collectMountFacts(
-  model: unknown,
+  model: ProjectModel,
   source: ViewedSource,
   settings: Pick<AppSettings, 'paths' | 'finds_data_files'>,
 ): Promise<Map<string, MountFacts>> {
-  const { services, volumes } = pathsSchema.parse(model);
+  const { services, volumes } = model;
   const binds = Object.values(services).flatMap((service) =>
     (service.volumes ?? []).flatMap((mount) => (mount.type === 'bind' ? [mount.source] : [])),
   );
   const devices = Object.values(volumes ?? {}).map((volume) => volume?.driver_opts?.device);
-  const named = [...settings.paths, ...declaredSettings(Object(model)['x-covey']).paths];
+  const named = [...settings.paths, ...declaredSettings(model['x-covey']).paths];
   const facts = new Map<string, MountFacts>();
   for (const path of new Set([...binds, ...devices])) {
     if (typeof path !== 'string' || !path.startsWith('/')) continue;
@@ -124,8 +96,8 @@ async function factsOf(viewPath: string, { root, view, storedFiles }: ViewedSour
  * contain. An absolute path is the node's to provide, unless a build needs it.
  * @param model the model with the paths of the view
  */
-export async function missingFileProblems(model: unknown, source: ViewedSource): Promise<string[]> {
-  const { services, secrets, configs } = pathsSchema.parse(model);
+export async function missingFileProblems(model: ProjectModel, source: ViewedSource): Promise<string[]> {
+  const { services, secrets, configs } = model;
   const problems: string[] = [];
   const check = async (subject: string, modelPath: string): Promise<boolean> => {
     const { path, kind } = await factsOf(unescapeText(modelPath), source);

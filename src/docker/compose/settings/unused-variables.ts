@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { referencedNames } from '../../../app/definition/interpolation.ts';
 import { escapeText } from '../../../app/definition/model-text.ts';
 import { subpathOf } from '../../../app/settings/data/mount-paths.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
 import { mountedPathsOf } from '../../../app/settings/model-differences.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import {
@@ -59,18 +59,18 @@ function referencedVariablesOf({ declared, scan, envFiles }: LoadedProject): str
   const inComposeFiles = scan.references.filter(
     (each) => each.keys[0] === 'services' || takesEffect(declared, each),
   );
-  const fileSources = [declared.secrets, declared.configs].flatMap((all) => Object.values(Object(all)));
+  const fileSources = [declared.secrets, declared.configs].flatMap((all) => Object.values(all ?? {}));
   return [
     ...inComposeFiles.map(({ name }) => name),
     ...[...envFiles.values()].flatMap(({ committed }) => referencedNames(committed)),
-    ...fileSources.flatMap((each) => Object(each).environment ?? []),
+    ...fileSources.flatMap((each) => each?.environment ?? []),
   ];
 }
 
 /** The values are compared, because a fixed value in the compose file overrides that of an env file. */
 const isPassedToService = ({ services }: ProjectModel, name: string, value: string): boolean =>
   Object.values(services).some(({ environment, build }) =>
-    [environment?.[name], Object(build).args?.[name]].includes(escapeText(value)),
+    [environment?.[name], build?.args?.[name]].includes(escapeText(value)),
   );
 
 function mountedEnvFilesOf(

@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto';
 import { posix } from 'node:path';
 import { z } from 'zod';
+import type { ProjectModel, SourceReference } from '../../../app/compose/model.ts';
 import { unescapeText } from '../../../app/definition/model-text.ts';
-import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
-import { secretOwnership, secretReference, secretTargetOf } from '../secret-files.ts';
+import { secretOwnership, secretTargetOf } from '../secret-files.ts';
 import { SECRET_VALUE_KEY } from './variable-findings.ts';
 
 /** A file in memory that contains values of variables. */
@@ -60,19 +60,10 @@ export interface ValueFileContext {
   isReadOnly: boolean;
 }
 
-const fileSources = z.record(
-  z.string(),
-  z.looseObject({
-    file: z.string().nullish(),
-    content: z.string().nullish(),
-    [SECRET_VALUE_KEY]: z.string().optional(),
-  }),
-);
-
 const READABLE = { uid: 0, gid: 0, mode: 0o644 };
 
 /** Returns the owner and the mode with which Compose copies a secret or a config into a container. */
-const copiedOwnership = (reference: z.output<typeof secretReference>) =>
+const copiedOwnership = (reference: SourceReference) =>
   secretOwnership({ ...reference, mode: reference.mode ?? 0o444 });
 
 /**
@@ -81,10 +72,9 @@ const copiedOwnership = (reference: z.output<typeof secretReference>) =>
  * @returns `mountPoints` are the env files that must exist inside mounted directories
  */
 export function withValueFiles(
-  model: unknown,
+  declared: ProjectModel,
   { root, directory, key, envTexts, listed, isReadOnly }: ValueFileContext,
 ): { model: ProjectModel; files: ValueFile[]; mountPoints: string[] } {
-  const declared = projectModelSchema.parse(model);
   const files = new Map<string, ValueFile>();
   const mountPoints = new Set<string>();
   /** @param user distinguishes a file that must not be shared with one of the same content */
@@ -102,8 +92,7 @@ export function withValueFiles(
     bind: { create_host_path: false },
   });
   const inRoot = (path: string) => posix.relative(root, unescapeText(path));
-  const secrets = fileSources.parse(declared.secrets ?? {});
-  const configs = fileSources.parse(declared.configs ?? {});
+  const { secrets, configs } = declared;
 
   const services = Object.entries(declared.services).map(([name, service]) => {
     const mounts = service.volumes ?? [];
@@ -130,10 +119,10 @@ export function withValueFiles(
       });
       return [mount, ...inside];
     });
-    const references = z.array(secretReference).parse(service.secrets ?? []);
+    const references = service.secrets ?? [];
     const remaining = references.filter((reference) => {
-      const value = secrets[reference.source]?.[SECRET_VALUE_KEY];
-      if (value === undefined) return true;
+      const value = secrets?.[reference.source]?.[SECRET_VALUE_KEY];
+      if (typeof value !== 'string') return true;
       volumes.push(
         bind(pathFor(unescapeText(value), copiedOwnership(reference)), secretTargetOf(reference), true),
       );
@@ -141,17 +130,14 @@ export function withValueFiles(
     });
     // Compose copies an inline config into the container. Some Docker versions, such as 29.5.1 to
     // 29.8.1, cannot copy into a container that has a file mounted inside a read-only mount.
-    const copied = z
-      .array(secretReference)
-      .parse(service.configs ?? [])
-      .filter((reference) => {
-        const content = configs[reference.source]?.content;
-        if (nestedReadOnly.length === 0 || typeof content !== 'string') return true;
-        const target = posix.resolve('/', reference.target || reference.source);
-        const path = pathFor(unescapeText(content), copiedOwnership(reference), `${name}:${target} `);
-        volumes.push(bind(path, target, isReadOnly));
-        return false;
-      });
+    const copied = (service.configs ?? []).filter((reference) => {
+      const content = configs?.[reference.source]?.content;
+      if (nestedReadOnly.length === 0 || typeof content !== 'string') return true;
+      const target = posix.resolve('/', reference.target || reference.source);
+      const path = pathFor(unescapeText(content), copiedOwnership(reference), `${name}:${target} `);
+      volumes.push(bind(path, target, isReadOnly));
+      return false;
+    });
     const { secrets: _, ...rest } = service;
     return [
       name,
@@ -164,15 +150,15 @@ export function withValueFiles(
     ];
   });
 
-  const withEnvFiles = (sources: unknown) =>
+  const withEnvFiles = (sources: ProjectModel['secrets']) =>
     Object.fromEntries(
-      Object.entries(fileSources.parse(sources)).map(([name, source]) => {
-        const text = source.file ? envTexts.get(inRoot(source.file)) : undefined;
+      Object.entries(sources ?? {}).map(([name, source]) => {
+        const text = source?.file ? envTexts.get(inRoot(source.file)) : undefined;
         return [name, text === undefined ? source : { ...source, file: pathFor(text) }];
       }),
     );
   const changed: ProjectModel = { ...declared, services: Object.fromEntries(services) };
-  for (const section of ['secrets', 'configs'])
+  for (const section of ['secrets', 'configs'] as const)
     if (declared[section]) changed[section] = withEnvFiles(declared[section]);
   return { model: changed, files: [...files.values()], mountPoints: [...mountPoints] };
 }
@@ -185,13 +171,9 @@ export function withValueFileNames(model: ProjectModel, context: ValueFileContex
   const changed = withValueFiles(model, context).model;
   const prefix = `${context.directory}/`;
   const services = Object.entries(model.services).map(([name, service]) => {
-    const used = ['secrets', 'configs'].flatMap((section) => {
-      const sources = fileSources.parse(changed[section] ?? {});
-      return z
-        .array(secretReference)
-        .parse(service[section] ?? [])
-        .map(({ source }) => sources[source]?.file);
-    });
+    const used = (['secrets', 'configs'] as const).flatMap((section) =>
+      (service[section] ?? []).map(({ source }) => changed[section]?.[source]?.file),
+    );
     const paths = [...used, ...(changed.services[name]?.volumes ?? []).map(({ source }) => source)];
     const names = paths.flatMap((path) => (path?.startsWith(prefix) ? [path.slice(prefix.length)] : []));
     return [name, names.length === 0 ? service : { ...service, [DIGEST_KEY]: names }];

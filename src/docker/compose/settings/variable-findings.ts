@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { INITIAL_DATABASE_VARIABLE } from '../../../app/definition/database-variables.ts';
 import { NODE_VARIABLES } from '../../../app/definition/interpolation.ts';
 import { DOMAIN_VARIABLE } from '../../../app/settings/domain.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
 import { joinVariableName, splitVariableName } from '../../../app/settings/service-variables.ts';
 import type { ReleaseSettings } from '../../../app/settings/settings.ts';
 import type { AppSummary, SummaryDifference } from '../../../app/settings/summary.ts';

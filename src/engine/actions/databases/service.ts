@@ -1,50 +1,15 @@
 import { posix } from 'node:path';
-import { z } from 'zod';
 import { serviceLimitsOf } from '../../../access/service-limits.ts';
+import type { ProjectModel, ProjectService } from '../../../app/compose/model.ts';
 import type { DatabaseMount } from '../../../app/databases/description.ts';
 import type { HelperContainer } from '../../../docker/attached-containers.ts';
 import { unescapeDollars } from '../../../docker/compose/model.ts';
 import { secretTargetOf } from '../../../docker/compose/secret-files.ts';
 import type { TenantRunSettings } from '../../../docker/compose/tenancy.ts';
 
-const text = z.string().nullish();
-const words = z.array(z.string()).nullish();
-const references = z.array(z.looseObject({ source: z.string(), target: text })).nullish();
-
-const serviceSchema = z.looseObject({
-  environment: z.record(z.string(), z.string().nullable()).nullish(),
-  entrypoint: words,
-  command: words,
-  user: text,
-  working_dir: text,
-  volumes: z
-    .array(
-      z.looseObject({
-        type: text,
-        source: text,
-        target: text,
-        read_only: z.boolean().nullish(),
-        volume: z.looseObject({ subpath: text }).nullish(),
-      }),
-    )
-    .nullish(),
-  configs: references,
-  secrets: references,
-});
-
-const modelSchema = z.looseObject({
-  services: z.record(z.string(), serviceSchema).default({}),
-  volumes: z.record(z.string(), z.looseObject({ name: text }).nullable()).nullish(),
-  configs: z.record(z.string(), z.looseObject({ file: text, content: text })).nullish(),
-  secrets: z.record(z.string(), z.looseObject({ file: text })).nullish(),
-});
-
 /** The parts of a compose service that its database server depends on. */
 export interface ServiceDefinition
-  extends Pick<
-    z.output<typeof serviceSchema>,
-    'environment' | 'entrypoint' | 'command' | 'user' | 'working_dir'
-  > {
+  extends Pick<ProjectService, 'environment' | 'entrypoint' | 'command' | 'user' | 'working_dir'> {
   mounts: (DatabaseMount & { isReadOnly: boolean })[];
   /** Path in the container -> the text of a config that the compose file contains. */
   inlineFiles: Record<string, string>;
@@ -57,17 +22,17 @@ export interface ServiceDefinition
  * @param copies volume -> the volume that takes its place
  */
 export function serviceDefinitionsOf(
-  model: unknown,
+  model: ProjectModel,
   tenant: TenantRunSettings | undefined,
   copies: Readonly<Record<string, string>> = {},
 ): Map<string, ServiceDefinition> {
-  const { services, volumes, configs, secrets } = modelSchema.parse(unescapeDollars(model));
-  const define = (service: z.output<typeof serviceSchema>): ServiceDefinition => {
+  const { services, volumes, configs, secrets } = unescapeDollars(model);
+  const define = (service: ProjectService): ServiceDefinition => {
     const definition: ServiceDefinition = {
       ...service,
       mounts: [],
       inlineFiles: {},
-      confinement: tenant ? { limits: serviceLimitsOf(Object(service)), runtime: tenant.runtime } : {},
+      confinement: tenant ? { limits: serviceLimitsOf(service), runtime: tenant.runtime } : {},
     };
     for (const { type, source, target, read_only: isReadOnly, volume } of service.volumes ?? []) {
       if ((type !== 'volume' && type !== 'bind') || !source || !target) continue;

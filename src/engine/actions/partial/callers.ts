@@ -5,7 +5,7 @@ import {
   networkAttachmentsOf,
   type ReleaseModel,
 } from '../../../app/changes/model-changes.ts';
-import type { ProjectModel } from '../../../app/settings/model.ts';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { isOnClusterNetwork } from '../../../app/settings/routes/networks.ts';
 import { replicaCountOf } from '../../../app/settings/routes/services.ts';
 import { keepsAddressFor } from '../../../docker/addresses/fixed-addresses.ts';

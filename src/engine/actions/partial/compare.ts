@@ -12,9 +12,7 @@ import {
   type ReleaseModel,
 } from '../../../app/changes/model-changes.ts';
 import type { ComparedService, ReleaseComparison } from '../../../app/changes/service-change.ts';
-import { composeSchema } from '../../../app/definition/compose.ts';
 import { canRunTwice } from '../../../app/definition/start-first.ts';
-import { projectModelSchema } from '../../../app/settings/model.ts';
 import { isOnClusterNetwork } from '../../../app/settings/routes/networks.ts';
 import { replicaCountOf } from '../../../app/settings/routes/services.ts';
 import { summaryOf } from '../../../app/settings/summary.ts';
@@ -151,7 +149,7 @@ async function readReleases(
   const { folder, before, project, owner } = action;
   const read = async (dir: string) => ({
     dir,
-    model: projectModelSchema.parse(await compose.config(dir, project, { signal })),
+    model: await compose.config(dir, project, { signal }),
   });
   const next = await read(folder);
   const dataPaths = (summaryOf(next.model)?.paths ?? []).flatMap(
@@ -176,7 +174,7 @@ async function readReleases(
   const network = findChangedNetwork(next, running);
   if (network !== undefined) return { restartsAll: `network ${network} changed` };
   const { runtime } = owner === undefined ? {} : await tenants.tenancy(owner, signal);
-  const hasOtherRuntime = Object.entries(projectModelSchema.parse(pinned ?? {}).services).some(
+  const hasOtherRuntime = Object.entries(pinned?.services ?? {}).some(
     ([name, service]) => service.runtime !== (runtime ?? running.model.services[name]?.runtime),
   );
   if (tenantOfPinnedModel(pinned) !== owner || (owner !== undefined && hasOtherRuntime))
@@ -287,7 +285,7 @@ function containerFactsOf(name: string, { next, running, sharedNetworks, contain
   const isOnSharedNetwork = containers.some(
     ({ hostNetwork, networks }) => hostNetwork || sharedNetworks.some((network) => network in networks),
   );
-  const declared = composeSchema.parse(next.model).services[name];
+  const declared = next.model.services[name];
   return {
     containers: containers.map(({ id, state }) => ({ id, isRunning: state === 'running' })),
     volumes: [...new Set(volumes)],

@@ -6,7 +6,11 @@ import { removeOutdatedNetworks } from '../../../docker/addresses/outdated-netwo
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { writeKeptMounts } from '../../../docker/compose/kept-mounts.ts';
 import { tenantOfPinnedModel } from '../../../docker/compose/pinned.ts';
-import { readPinnedModel, writePinnedModel } from '../../../docker/compose/release-files.ts';
+import {
+  readPinnedModel,
+  requirePinnedModel,
+  writePinnedModel,
+} from '../../../docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import { previewNetworkOwner } from '../../../docker/preview/network.ts';
 import { scopedName, withContainerLinks } from '../../../docker/scoped-names.ts';
@@ -46,7 +50,11 @@ export const prepareStep = defineNodeStep({
     const list = () => serviceContainers(engine, { project }, signal);
     const kept = (await list()).filter(({ service }) => action.kept.includes(service));
     await writeKeptMounts(folder, kept);
-    const release = { dir: folder, project, model: withContainerLinks(await readPinnedModel(folder), kept) };
+    const release = {
+      dir: folder,
+      project,
+      model: withContainerLinks(await requirePinnedModel(folder), kept),
+    };
     await writePinnedModel(folder, project, release.model);
     await removeOutdatedNetworks(engine, release, { isNewRelease: false, signal });
     while (scale) {

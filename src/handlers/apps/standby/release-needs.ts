@@ -1,5 +1,4 @@
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
-import { composeSchema } from '../../../app/definition/compose.ts';
 import { type HostNeeds, hostNeedsOf } from '../../../app/definition/host-needs.ts';
 import { neededPathsOf } from '../../../app/definition/needed-paths.ts';
 import { projectOf } from '../../../app/identity.ts';
@@ -24,7 +23,7 @@ export function createReleaseNeedsReader(
     if (cached?.releaseDir === releaseDir) return cached.needs;
     if (!(await isPinnedRelease(releaseDir))) return undefined;
     const project = projectOf(name);
-    const config = composeSchema.parse(await compose.config(releaseDir, project, { signal }));
+    const config = await compose.config(releaseDir, project, { signal });
     const paths = neededPathsOf(config, { project, releaseDir });
     const needs = { ...hostNeedsOf(config, project, CLUSTER_NETWORK), paths };
     const existing = new Set(view()?.apps.map((app) => app.name));

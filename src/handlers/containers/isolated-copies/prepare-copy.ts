@@ -1,5 +1,6 @@
 import { readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, normalize } from 'node:path';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { allowedHostEntriesOf } from '../../../app/definition/allowed-hosts.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { appModelOf } from '../../../app/model.ts';
@@ -139,7 +140,7 @@ async function readCopyVariables(
  * release becomes a link to that model, so no value reaches the disk.
  */
 async function writeCopyWithValues(
-  model: unknown,
+  model: ProjectModel,
   files: RevealedRelease['files'],
   directories: { release: string; secrets: string },
   put: WriteSecret,

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
-import { projectModelSchema } from '../../../app/settings/model.ts';
 import { dependenciesOf } from '../../../app/settings/routes/services.ts';
 import { stoppedServicesOf } from '../../../app/stopped.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
@@ -149,9 +148,7 @@ async function stoppedDependenciesHint(
   service: string,
 ): Promise<string | undefined> {
   if (!record.stopped) return undefined;
-  const model = projectModelSchema.parse(
-    (await readPinnedModel(deployDirectory(deployRoot, name, record))) ?? {},
-  );
+  const model = (await readPinnedModel(deployDirectory(deployRoot, name, record))) ?? { services: {} };
   const dependencies = dependenciesOf(model, service);
   const stopped = stoppedServicesOf(record).filter((each) => dependencies.has(each));
   if (stopped.length === 0) return undefined;

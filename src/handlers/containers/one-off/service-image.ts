@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
+import type { ProjectModel } from '../../../app/compose/model.ts';
 import { CACHE_LABEL } from '../../../app/definition/compose.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
-import { type ProjectModel, projectModelSchema } from '../../../app/settings/model.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { type DeclaredImage, declaredImagesOf } from '../../../docker/compose/pinned.ts';
@@ -47,7 +47,7 @@ export async function provideServiceImage(
   const { service, signal } = request;
   const project = projectOf(app);
   const directory = deployDirectory(deps.deployRoot, app, record);
-  const model = projectModelSchema.parse((await readPinnedModel(directory)) ?? {});
+  const model = (await readPinnedModel(directory)) ?? { services: {} };
   const images = new Map(Object.entries(declaredImagesOf(model, project)));
   const declared = declaredImageOf(images, app, service);
   const loaded = [...images].filter(([name, { pinned }]) => pinned || name === service);
@@ -120,8 +120,7 @@ function assertSelfContained(
     );
   const managed = Object.keys(services).filter(isActive).flatMap(volumesOf);
   const own = volumesOf(service).find(
-    (key) =>
-      !managed.includes(key) && !volumes?.[key]?.external && !Object(volumes?.[key]?.labels)[CACHE_LABEL],
+    (key) => !managed.includes(key) && !volumes?.[key]?.external && !volumes?.[key]?.labels?.[CACHE_LABEL],
   );
   if (own !== undefined)
     throw inactiveServiceError(service, `its volume ${own} would not be replicated, moved or backed up`);

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
-import { z } from 'zod';
+import type { ProjectModel, ProjectMount } from '../../../app/compose/model.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../../app/settings/data/file-volumes.ts';
 import { type ByteString, isPathWithin, toByteString } from '../../../lib/file-copy/entries.ts';
 
@@ -74,39 +74,12 @@ export function mountsOfContainer({ HostConfig, Mounts }: Docker.ContainerInspec
   ];
 }
 
-const mountSchema = z.object({
-  type: z.string(),
-  source: z.string().nullish(),
-  target: z.string(),
-  read_only: z.boolean().nullish(),
-  volume: z.object({ subpath: z.string().optional() }).nullish(),
-});
-
-const modelSchema = z.object({
-  services: z.record(
-    z.string(),
-    z.object({
-      read_only: z.boolean().nullish(),
-      tmpfs: z.union([z.string(), z.array(z.string())]).nullish(),
-      volumes: z.array(mountSchema).nullish(),
-    }),
-  ),
-  volumes: z.record(z.string(), z.object({ name: z.string().optional() }).nullable()).nullish(),
-});
-
 /** Returns the mounts of each service of a model that Compose has normalized. */
-export function mountsOfComposeModel(model: unknown): Map<string, DeclaredMounts> {
-  const { services, volumes } = modelSchema.parse(model);
-  const toServiceMount = ({
-    type,
-    source,
-    target,
-    read_only: isReadOnly,
-    volume,
-  }: z.output<typeof mountSchema>) =>
-    serviceMount(MOUNT_KINDS[type] ?? 'bind', target, {
-      volume: type === 'volume' && source ? volumes?.[source]?.name : undefined,
-      subpath: volume?.subpath,
+export function mountsOfComposeModel({ services, volumes }: ProjectModel): Map<string, DeclaredMounts> {
+  const toServiceMount = ({ type, source, target, read_only: isReadOnly, volume }: ProjectMount) =>
+    serviceMount(MOUNT_KINDS[type ?? ''] ?? 'bind', target ?? '', {
+      volume: type === 'volume' && source ? (volumes?.[source]?.name ?? undefined) : undefined,
+      subpath: volume?.subpath ?? undefined,
       isWritable: !isReadOnly,
       source,
     });

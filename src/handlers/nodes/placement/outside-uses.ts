@@ -1,5 +1,4 @@
 import { isTenantNetwork } from '../../../access/people.ts';
-import { composeSchema } from '../../../app/definition/compose.ts';
 import { type OutsideResource, outsideResourcesOf } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
@@ -48,12 +47,11 @@ export function createOutsideUsePublisher(deps: OutsideUseDeps): (signal: AbortS
   async function usesOf(app: RecordedApp, signal: AbortSignal): Promise<OutsideResource[]> {
     const pinned = await readPinnedModel(directoryOf(app));
     if (pinned === undefined) return [];
-    const config = composeSchema.parse(pinned);
     // Pinning links each service to the app's other services.
     const isOwn = ({ kind, name }: OutsideResource) =>
       kind === 'container' && isScoped(projectOf(app.name), name);
     const local: OutsideResource[] = [];
-    for (const resource of outsideResourcesOf(config, Object.keys(app.record.ct)))
+    for (const resource of outsideResourcesOf(pinned, Object.keys(app.record.ct)))
       if (!isOwn(resource) && (await isLocal(resource, signal))) local.push(resource);
     return local;
   }

@@ -316,13 +316,6 @@ it('copies the commit and the update.sh flag into the release', () => {
   });
 });
 
-it('reports the path of a value that does not match the compose model', () => {
-  expect(errorOf(() => read({ web: { environment: ['A=b'] } }))).toMatchObject({
-    code: 'invalid',
-    message: expect.stringContaining('services.web.environment'),
-  });
-});
-
 describe('CONSUL_CHECK_URLS', () => {
   it('of all services are joined without duplicates, including services without a site', () => {
     const release = read({

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { composeSchema } from '../../../../src/app/definition/compose.ts';
+import { parseProjectModel } from '../../../../src/app/compose/model.ts';
 import {
   hostNeedsForServices,
   hostNeedsOf,
@@ -8,7 +8,7 @@ import {
 
 /** Returns the host needs of services in the format of the compose model. */
 const needs = (services: object, more: object = {}) =>
-  hostNeedsOf(composeSchema.parse({ services, ...more }), 'shop', 'cluster_default');
+  hostNeedsOf(parseProjectModel({ services, ...more }), 'shop', 'cluster_default');
 const published = (port: unknown, more: object = {}) => ({
   ports: [{ mode: 'ingress', target: 80, published: port, protocol: 'tcp', ...more }],
 });

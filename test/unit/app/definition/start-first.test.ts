@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { composeSchema } from '../../../../src/app/definition/compose.ts';
+import { parseProjectModel } from '../../../../src/app/compose/model.ts';
 import {
   findStartFirstSwap,
   isServiceUnchanged,
@@ -15,8 +15,8 @@ const START_FIRST = { labels: { 'covey.beside': 'true' } };
  */
 function swap(services: object, before?: object, { releaseDir = RELEASE_DIR, ...rest }: Rest = {}) {
   const now = { services, ...rest };
-  const context = { releaseDir, now, before: before && { services: before, ...rest } };
-  return findStartFirstSwap(composeSchema.parse(now), context);
+  const context = { releaseDir, before: before && { services: before, ...rest } };
+  return findStartFirstSwap(parseProjectModel(now), context);
 }
 interface Rest extends Record<string, unknown> {
   releaseDir?: string;
@@ -78,10 +78,8 @@ describe('start-first for a single service', () => {
 
   it('treats a bind mount as shared if the release directory is not given', () => {
     const api = { volumes: [{ type: 'bind', source: `${RELEASE_DIR}/a` }] };
-    const config = composeSchema.parse({ services: { api } });
-    expect(
-      findStartFirstSwap(config, { releaseDir: undefined, now: config, before: undefined }).swap,
-    ).toBeNull();
+    const config = parseProjectModel({ services: { api } });
+    expect(findStartFirstSwap(config, { releaseDir: undefined, before: undefined }).swap).toBeNull();
   });
 });
 
@@ -192,7 +190,7 @@ it.each<[string, object, object]>([
   ['only the running release has log settings', db, { ...db, logging: { driver: 'json-file' } }],
 ])('unchangedServices, unlike isServiceUnchanged, accepts a service if %s', (_, now, before) => {
   const [next, old] = [config({ services: { db: now } }), config({ services: { db: before } })];
-  expect(unchangedServices(composeSchema.parse(next), next, old)).toEqual(['db']);
+  expect(unchangedServices(parseProjectModel(next), old)).toEqual(['db']);
   expect(isServiceUnchanged('db', next, old)).toBe(false);
 });
 
@@ -204,16 +202,15 @@ it.each<[string, object, unknown]>([
 ])('unchangedServices omits a service that %s', (_, service, before) => {
   const next = config({ services: { db: service } });
   const same = 'build' in service ? next : before;
-  expect(unchangedServices(composeSchema.parse(next), next, same)).toEqual([]);
+  expect(unchangedServices(parseProjectModel(next), same)).toEqual([]);
 });
 
 it('a service cannot start first if compose would recreate one of its networks', () => {
   const services = { api: { networks: { back: null } } };
   const now = { services, networks: { back: { internal: true } } };
   const changedSince = (networks: object) =>
-    findStartFirstSwap(composeSchema.parse(now), {
+    findStartFirstSwap(parseProjectModel(now), {
       releaseDir: RELEASE_DIR,
-      now,
       before: { services, networks },
     }).swap?.changed;
   expect(changedSince({ back: {} })).toEqual(['api']);

@@ -83,13 +83,6 @@ it('reports a problem that appears only when the proxy configuration is rendered
   ]);
 });
 
-it('reports every value that does not match the compose model', () => {
-  expect(read({ web: { environment: ['A=b'] }, db: { scale: 'x' } }).problems).toEqual([
-    expect.stringMatching(/invalid value at services\.web\.environment: /),
-    expect.stringMatching(/invalid value at services\.db\.scale: /),
-  ]);
-});
-
 it('converts each valid CADDYFILE to Caddy 2 syntax, and leaves $CONTAINER unchanged', () => {
   const services = {
     web: service({ CADDYFILE: 'http://a {\n\tproxy / $CONTAINER:80\n}' }),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { parseProjectModel } from '../../../../src/app/compose/model.ts';
 import { changeSettings, withDefaultDomain } from '../../../../src/app/settings/change.ts';
-import { projectModelSchema } from '../../../../src/app/settings/model.ts';
 import { withRoutes } from '../../../../src/app/settings/routes/routes.ts';
 
 const DEFAULT_URL = 'https://shop.apps.example.com';
@@ -59,7 +59,7 @@ test.each<[string, object, string[], string[], boolean]>([
     mounts: new Map(),
     settings,
   };
-  const { summary } = withRoutes(projectModelSchema.parse(model), context);
+  const { summary } = withRoutes(parseProjectModel(model), context);
   expect(summary).toMatchObject({ problems: [], questions: [] });
   expect(summary.sites?.map(({ url }) => url)).toEqual(urls);
   expect(summary.warnings?.some(({ reason }) => reason === 'setting-unused')).toBe(warns);

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
+import { parseProjectModel } from '../../../../src/app/compose/model.ts';
 import { dockerfileFault } from '../../../../src/app/tenant/build-rules.ts';
 import { checkTenantPolicy } from '../../../../src/app/tenant/policy.ts';
 import { parseYamlNodes } from '../../../../src/app/tenant/yaml-nodes.ts';
@@ -14,7 +15,7 @@ const scope = {
 };
 const check = (config: object, source = '') =>
   checkTenantPolicy(
-    config,
+    parseProjectModel(config),
     scope,
     source === '' ? [] : [{ file: 'compose.yaml', documents: parseYamlNodes(source) }],
   );
@@ -119,7 +120,8 @@ it('checks very long strings without excessive regex backtracking', () => {
   expect(performance.now() - startedAt).toBeLessThan(2_000);
 });
 
-const checkWithSettings = (config: object) => checkTenantPolicy(config, { ...scope, isAdapted: true }, []);
+const checkWithSettings = (config: object) =>
+  checkTenantPolicy(parseProjectModel(config), { ...scope, isAdapted: true }, []);
 
 it.each([{ environment: 'TOKEN' }, { external: true }])(
   'allows the build secret %j only in an app with settings',

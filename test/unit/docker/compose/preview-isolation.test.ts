@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NO_LIMITS } from '../../../../src/access/people.ts';
+import { parseProjectModel } from '../../../../src/app/compose/model.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { checkTenantPolicy, tenantComposeKeys } from '../../../../src/app/tenant/policy.ts';
 import { pinModel, unpinModel } from '../../../../src/docker/compose/pinned.ts';
 import { markAsPreview, toPreviewModel } from '../../../../src/docker/compose/preview.ts';
-import { previewModelSchema } from '../../../../src/docker/preview/model.ts';
 import {
   previewNetworkOwner,
   withoutPreviewNetwork,
@@ -32,8 +32,7 @@ afterEach(() => rm(dir, { recursive: true }));
 /** The preview of an app with the services `web` and `db`. */
 function preview(web: object, db: object = {}, rest: object = {}) {
   const services = { web: { ...joined, ...web }, db: { ...joined, ...db } };
-  const model = toPreviewModel({ name: project, services, networks, ...rest }, { hosts, project, dir });
-  return previewModelSchema.parse(model);
+  return toPreviewModel({ name: project, services, networks, ...rest }, { hosts, project, dir });
 }
 
 function check(config: unknown): Promise<string[]> {
@@ -175,7 +174,7 @@ describe('networks and names of a preview', () => {
       networks: { cluster_default: { aliases: ['sql'] } },
     };
     const model = withPreviewNetwork(pinModel(preview({}, db), { images: {}, logLimits: undefined }));
-    const { services, networks: own } = previewModelSchema.parse(model);
+    const { services, networks: own } = parseProjectModel(model);
     expect(own?.cluster_default?.name).toBe(`covey-tenant-${previewNetworkOwner(model)}`);
     expect(services.web?.external_links).toEqual(
       expect.arrayContaining(['Shop-DB', 'shop-db', 'sql'].map((name) => `db.${project}:${name}`)),
@@ -184,7 +183,7 @@ describe('networks and names of a preview', () => {
     expect(services.db?.networks?.cluster_default?.aliases).toEqual([`db.${project}`]);
     expect(services.db).not.toHaveProperty('hostname');
     expect(services.db?.labels).toHaveProperty(['covey.preview-network']);
-    const unpinned = previewModelSchema.parse(unpinModel(withoutPreviewNetwork(model)));
+    const unpinned = parseProjectModel(unpinModel(withoutPreviewNetwork(model)));
     expect([unpinned.networks, unpinned.services.web]).toEqual([networks, joined]);
   });
 
@@ -284,7 +283,7 @@ describe('an offline preview', () => {
     };
     expect(checkTenantPolicy(offline(), scope, [])).toEqual([]);
     const options = { images: {}, logLimits: undefined, tenant: { name: 'anna' } };
-    const pinned = previewModelSchema.parse(withPreviewNetwork(pinModel(offline(), options), true));
+    const pinned = parseProjectModel(withPreviewNetwork(pinModel(offline(), options), true));
     expect(pinned.networks).toEqual({
       cluster_default: { name: `covey-tenant-_offline-${project}`, external: true },
       'covey-offline': expect.objectContaining({
@@ -301,8 +300,8 @@ describe('an offline preview', () => {
 
   it('has the same declared model after pinning', () => {
     const pinned = withPreviewNetwork(pinModel(offline(), { images: {}, logLimits: undefined }), true);
-    const { services, networks: own } = previewModelSchema.parse(offline());
-    const unpinned = previewModelSchema.parse(unpinModel(withoutPreviewNetwork(pinned)));
+    const { services, networks: own } = parseProjectModel(offline());
+    const unpinned = parseProjectModel(unpinModel(withoutPreviewNetwork(pinned)));
     expect([unpinned.services, unpinned.networks]).toEqual([services, own]);
   });
 

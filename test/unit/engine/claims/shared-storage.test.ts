@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClaimContext } from '../../../../src/app/claims.ts';
-import { composeSchema } from '../../../../src/app/definition/compose.ts';
+import { parseProjectModel } from '../../../../src/app/compose/model.ts';
 import { findOutsideResources } from '../../../../src/app/outside-resources.ts';
 import { type NamedRecord, recordSchema } from '../../../../src/app/record.ts';
 import { checkClaimConflicts } from '../../../../src/engine/claims/conflicts.ts';
@@ -20,7 +20,7 @@ interface AppOptions {
 function appWith(name: string, volume: object, options: AppOptions = {}): NamedRecord {
   const { master = 'node1', service = 'web', mount, shared = [], settings = {} } = options;
   const full = `${name}_media`;
-  const config = composeSchema.parse({
+  const config = parseProjectModel({
     services: { [service]: { volumes: [{ type: 'volume', source: 'media', target: '/m', ...mount }] } },
     volumes: { media: { name: full, ...volume } },
   });

@@ -2,19 +2,19 @@ import { unlessInvalid } from '../../../../lib/errors.ts';
 import { shellQuote } from '../../../../lib/shell-quote.ts';
 import type { Directive } from '../../../../render/caddyfile/ast.ts';
 import { parseCaddyfile } from '../../../../render/caddyfile/parser.ts';
+import type { ProjectModel } from '../../../compose/model.ts';
 import type { AppRecord, NamedRecord } from '../../../record.ts';
 import { domainAddress, parseDomain } from '../../domain.ts';
-import { projectModelSchema } from '../../model.ts';
 import { type SiteLabel, summaryOf } from '../../summary.ts';
 import { isProtectedSite, siteLabelsOf } from './findings.ts';
 import { readProjectLabels } from './site-rules.ts';
 
 /** Returns the labels of the sites in a release's model. The summary of version 0.3.0 does not list them. */
-export function siteLabelsOfRelease(model: unknown, ignored: readonly string[] = []): SiteLabel[] {
+export function siteLabelsOfRelease(model: ProjectModel, ignored: readonly string[] = []): SiteLabel[] {
   const { siteLabels = [], sites = [] } = summaryOf(model) ?? {};
   if (siteLabels.length > 0) return siteLabels;
   const targets = sites.map(({ url, service, port }) => ({ ...parseDomain(url), service, port }));
-  return siteLabelsOf(readProjectLabels(projectModelSchema.parse(model), ignored), targets);
+  return siteLabelsOf(readProjectLabels(model, ignored), targets);
 }
 
 const restrictsClients = ({ name, args, block = [] }: Directive): boolean =>

@@ -1,4 +1,4 @@
-import type { ProjectService } from '../../model.ts';
+import type { ProjectService } from '../../../compose/model.ts';
 import { portInText } from '../proxy-labels.ts';
 import type { NamedService } from '../services.ts';
 import {

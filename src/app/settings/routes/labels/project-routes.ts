@@ -1,8 +1,7 @@
-import { z } from 'zod';
 import { unlessInvalid } from '../../../../lib/errors.ts';
+import { type ProjectModel, type ProjectService, serviceLabelsOf } from '../../../compose/model.ts';
 import { isDockerSocket } from '../../../definition/advice.ts';
 import { parseDomain } from '../../domain.ts';
-import type { ProjectModel, ProjectService } from '../../model.ts';
 import { imageNameOf } from '../known-images.ts';
 import { joinedText, startedServices } from '../services.ts';
 import { caddyRoutes } from './caddy.ts';
@@ -10,12 +9,10 @@ import { nginxProxyRoutes } from './nginx-proxy.ts';
 import type { LabelledRoute, Labels } from './route.ts';
 import { traefikRoutes } from './traefik.ts';
 
-const labelsSchema = z.record(z.string(), z.string()).catch({});
-
 /** Returns a service's labels, with those under `deploy`, where a proxy in a swarm reads them. */
-export const proxyLabelsOf = ({ labels, deploy }: ProjectService): Labels => ({
-  ...labelsSchema.parse(deploy?.labels),
-  ...labels,
+export const proxyLabelsOf = (service: ProjectService): Labels => ({
+  ...service.deploy?.labels,
+  ...serviceLabelsOf(service),
 });
 
 /** Returns the routes that a project declares for other proxies, with hosts as in a domain. */

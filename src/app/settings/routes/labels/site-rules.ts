@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { coversHost } from '../../../../render/protection.ts';
-import type { ProjectModel } from '../../model.ts';
+import type { ProjectModel } from '../../../compose/model.ts';
 import { networkOwnerOf } from '../services.ts';
 import { labelledRoutesOf, readsProxyLabels } from './project-routes.ts';
 import { type LabelledRoute, type RouteEffect, type RouteRule, unknownRule } from './route.ts';

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parseProjectModel } from '../../../../../src/app/compose/model.ts';
 import type { MountFacts } from '../../../../../src/app/settings/context.ts';
 import { generatedVolumeKey } from '../../../../../src/app/settings/data/mount-paths.ts';
 import { withProtectedData } from '../../../../../src/app/settings/data/protect.ts';
-import { projectModelSchema } from '../../../../../src/app/settings/model.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { appSummarySchema } from '../../../../../src/app/settings/summary.ts';
 
@@ -34,7 +34,7 @@ function protect(
     facts.set(posix.resolve(ROOT, path), factsOf(path, source));
     return { type: 'bind', source: posix.resolve(ROOT, path), target, read_only: mode === 'ro' };
   });
-  const result = withProtectedData(projectModelSchema.parse({ services: { web: { volumes } } }), {
+  const result = withProtectedData(parseProjectModel({ services: { web: { volumes } } }), {
     app: 'shop',
     project: 'shop',
     root: ROOT,

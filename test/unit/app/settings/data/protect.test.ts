@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parseProjectModel } from '../../../../../src/app/compose/model.ts';
 import type { MountFacts, SettingsContext } from '../../../../../src/app/settings/context.ts';
 import { generatedVolumeKey } from '../../../../../src/app/settings/data/mount-paths.ts';
 import { withProtectedData } from '../../../../../src/app/settings/data/protect.ts';
-import { projectModelSchema } from '../../../../../src/app/settings/model.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { appSummarySchema } from '../../../../../src/app/settings/summary.ts';
 
@@ -45,7 +45,7 @@ function protect({ mounts, keys = {}, volumes, files = {}, settings = {}, xCovey
     name,
     { volumes: all.map(toMount), ...keys[name] },
   ]);
-  const source = projectModelSchema.parse({
+  const source = parseProjectModel({
     services: Object.fromEntries(services),
     volumes,
     'x-covey': xCovey,

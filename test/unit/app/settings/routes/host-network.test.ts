@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../../../src/access/people.ts';
-import { composeSchema } from '../../../../../src/app/definition/compose.ts';
+import { parseProjectModel } from '../../../../../src/app/compose/model.ts';
 import { describeRelease } from '../../../../../src/app/definition/describe.ts';
 import { portsOf } from '../../../../../src/app/definition/host-needs.ts';
 import { indexesOfSitesNeeding, upstreamsOf } from '../../../../../src/app/definition/sites.ts';
@@ -31,7 +31,7 @@ it("leads a domain to the node's port, and leaves the services on the host netwo
 
 it('requires the port to be free on the node, and warns that it is open there', () => {
   const { model } = routeApp({ web }, { ...options, domains: [...options.domains, `www.${host}=web:8123`] });
-  expect(portsOf(composeSchema.parse(model))).toMatchObject([{ service: 'web', from: 8123, to: 8123 }]);
+  expect(portsOf(parseProjectModel(model))).toMatchObject([{ service: 'web', from: 8123, to: 8123 }]);
   const warnings = readWarnings(releaseOf(model));
   expect(warnings).toContainEqual(expect.objectContaining({ reason: 'host-network', subject: 'web:8123' }));
   expect(warnings).not.toContainEqual(expect.objectContaining({ reason: 'service-unreachable' }));
@@ -72,7 +72,7 @@ it.each([false, true])("leads a preview's domain to its own container (rehearsal
   });
   expect(preview).toHaveProperty([PREVIEW_NOTES, 'refusals'], []);
   expect(upstreamsIn(preview)).toEqual([{ container: 'shop-web-1', port: 8123, http: true }]);
-  expect(portsOf(composeSchema.parse(preview))).toEqual([]);
+  expect(portsOf(parseProjectModel(preview))).toEqual([]);
 });
 
 it("lists the domain's port among the live ports that a preview must not call", () => {
