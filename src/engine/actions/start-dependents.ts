@@ -1,11 +1,6 @@
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
-import {
-  type StartCondition,
-  startConditionsOf,
-  taskServicesOf,
-} from '../../docker/compose/start-conditions.ts';
-import { hasExited } from '../../docker/containers.ts';
+import { startConditionsOf, taskServicesOf } from '../../docker/compose/start-conditions.ts';
 import type { Container } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pollWithoutTimeout } from '../../lib/retry.ts';
@@ -20,12 +15,15 @@ import {
   type StartInOrderOptions,
 } from './start-in-order.ts';
 import { type StartReleaseDeps, startRelease } from './start-release.ts';
+import {
+  findUnblockedContainers,
+  MAX_TASK_RETRIES,
+  RECOVERY_START_RULES,
+  type StartProgress,
+} from './start-rules.ts';
 
 const POLL_INTERVAL_MS = 100;
 const LOOP_CHECK_INTERVAL_MS = 1_000;
-
-/** A task that Docker has restarted this often is treated as failed. */
-const MAX_TASK_RETRIES = 3;
 
 interface UnblockedStartOptions extends StartInOrderOptions {
   /** How long to wait for conditions that are not met yet, in milliseconds. */
@@ -36,9 +34,7 @@ interface UnblockedStartOptions extends StartInOrderOptions {
 
 /**
  * Starts the waiting containers of a release that has run before, as their `depends_on` conditions
- * are met. Unlike in a deploy, no state of a dependency is an error. An unhealthy one may be a
- * database that is still recovering, so its dependents keep waiting. A task that has failed blocks
- * nothing, because it succeeded when the release was deployed.
+ * are met under `RECOVERY_START_RULES`.
  * Returns false if containers are still waiting after `waitMs`.
  * Errors: those of Docker, if it cannot start a container.
  */
@@ -50,32 +46,18 @@ export async function startUnblockedContainers(
   const { engine } = deps;
   const { signal, onLine } = options;
   const model = await readPinnedModel(release.folder);
-  const conditions = startConditionsOf(model);
   const start = createContainerStarter(deps, release, model, options);
   // For an app without settings, only Docker runs health checks.
   const { managesTraffic } = await readReleaseModel(release.folder);
   const checks = managesTraffic ? createStartupChecks(engine, UNMEASURED_BASELINE, signal) : undefined;
   const deadline = performance.now() + waitMs;
   const started = new Set<string>();
-  const isPending = (container: Container) => !started.has(container.id) && isWaiting(container);
-
-  async function isMet({ condition, required }: StartCondition, dependency: Container): Promise<boolean> {
-    if (isPending(dependency)) return false;
-    const { state, health, restarts } = dependency;
-    if (condition === 'service_completed_successfully')
-      return hasExited({ state }) || restarts >= MAX_TASK_RETRIES;
-    if (condition !== 'service_healthy') return true;
-    if (!required && (state !== 'running' || health === 'unhealthy')) return true;
-    if (state !== 'running') return false;
-    return checks ? (await checks(dependency)) === undefined : health === 'healthy' || health === 'none';
-  }
-
-  async function isUnblocked(service: string, containers: readonly Container[]): Promise<boolean> {
-    for (const condition of conditions.get(service) ?? [])
-      for (const dependency of containers.filter((each) => each.service === condition.service))
-        if (!(await isMet(condition, dependency))) return false;
-    return true;
-  }
+  const progress: StartProgress = {
+    rules: RECOVERY_START_RULES,
+    conditions: startConditionsOf(model),
+    checks,
+    isPending: (container) => !started.has(container.id) && isWaiting(container),
+  };
 
   async function startAll(next: readonly Container[]): Promise<void> {
     try {
@@ -95,13 +77,8 @@ export async function startUnblockedContainers(
   let hasStarted = false;
   async function startNext(): Promise<boolean | undefined> {
     const containers = await serviceContainers(engine, release, signal);
-    const waiting = new Set(containers.filter(isPending).map(({ service }) => service));
-    if (waiting.size === 0) return true;
-    const next: Container[] = [];
-    // Compose would remove the containers of a service that a start leaves out.
-    for (const service of waiting)
-      if (await isUnblocked(service, containers))
-        next.push(...containers.filter((each) => each.service === service));
+    if (!containers.some(progress.isPending)) return true;
+    const next = await findUnblockedContainers(progress, containers);
     hasStarted = next.length > 0;
     if (hasStarted) await startAll(next);
     return hasStarted || performance.now() < deadline ? undefined : false;
