@@ -9,11 +9,11 @@ import { formatSize } from '../../lib/bytes.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { PlanBuilder } from '../plan.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { DeployInput, FullReplacementInput, StopFirstInput } from './deploy-input.ts';
 import { newDataVolumes } from './volume-filling.ts';
 
 /** Replaces the hold before the stop, because a conversion takes longer than clients would wait. */
-export function addConversionCutover(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
+export function addConversionCutover(steps: PlanBuilder, input: FullReplacementInput, old: AppRecord): void {
   const { identity, inMaintenance, survey, requestId: operation = '' } = input;
   if (inMaintenance) return;
   steps.add(old.master, 'turn on maintenance mode', { kind: 'maintenance', on: true, operation });
@@ -30,7 +30,7 @@ export function addConversionCutover(steps: PlanBuilder, input: DeployInput, old
 /** Adds the conversion. The app must be stopped, and the step `from` must have taken snapshots of `snapshotted`. */
 export function addConversion(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: FullReplacementInput,
   old: AppRecord,
   { from, snapshotted }: { from: string; snapshotted: string[] },
 ): void {
@@ -56,7 +56,7 @@ export function addConversion(
 /** Adds the conversion of a new preview's copies. No user needs to agree, because the original is only read. */
 export function addPreviewConversion(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: FullReplacementInput,
   pairs: CommonVolumes['pairs'],
 ): void {
   const { identity, releaseDir, record, copyOf, originalDatabases } = input;
@@ -76,13 +76,13 @@ export function addPreviewConversion(
   });
 }
 
-const emptyVolumesOf = (input: DeployInput): string[] =>
+const emptyVolumesOf = (input: StopFirstInput): string[] =>
   newDataVolumes(input).flatMap(({ volume, copy }) =>
     copy || volume.seed !== undefined ? [] : [volume.name],
   );
 
 /** Ends the maintenance right after the commit. */
-export function addMaintenanceEnd(steps: PlanBuilder, input: DeployInput): void {
+export function addMaintenanceEnd(steps: PlanBuilder, input: FullReplacementInput): void {
   const { conversions, inMaintenance, record, requestId: operation = '' } = input;
   if (conversions === undefined || inMaintenance) return;
   steps.add(record.master, 'turn off maintenance mode', { kind: 'maintenance', on: false, operation }, 'end');

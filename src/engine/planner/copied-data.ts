@@ -4,12 +4,12 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { PlanBuilder } from '../plan.ts';
 import { addPreviewConversion } from './conversion.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { FullReplacementInput, StopFirstInput } from './deploy-input.ts';
 import { addSourceTransfer } from './migrate.ts';
 import { copiedVolumesOf } from './volume-filling.ts';
 
 /** Adds the steps that create the new app's volumes from snapshots of the original, and unlock it. */
-export function addDataCopy(steps: PlanBuilder, input: DeployInput): void {
+export function addDataCopy(steps: PlanBuilder, input: FullReplacementInput): void {
   const { copyOf: source, identity, record, survey } = input;
   if (!source) return;
   const { master } = record;
@@ -37,7 +37,7 @@ export function addDataCopy(steps: PlanBuilder, input: DeployInput): void {
   addPreviewConversion(steps, input, pairs);
 }
 
-export function copiedDataWarnings(input: DeployInput): Problem[] {
+export function copiedDataWarnings(input: StopFirstInput): Problem[] {
   return (copiedVolumesOf(input)?.nonmigrable ?? []).map((volume) =>
     createWarning('volume-skipped', {
       volume,

@@ -7,7 +7,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder, Step } from '../plan.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { DeployBase } from './deploy-input.ts';
 
 /** An app that is about to be stopped. */
 interface Cutover {
@@ -67,7 +67,7 @@ export function addStartupHold(
     record,
     survey,
     inMaintenance,
-  }: Pick<DeployInput, 'existing' | 'record' | 'survey' | 'inMaintenance'>,
+  }: Pick<DeployBase, 'existing' | 'record' | 'survey' | 'inMaintenance'>,
 ): void {
   if (existing?.record.balanced || !survey.holds || inMaintenance || !mayCallOwnSites(record)) return;
   const { master } = record;

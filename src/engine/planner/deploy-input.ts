@@ -41,63 +41,89 @@ export interface RecordReview extends Pick<NonNullable<Plan['summary']>, 'dns' |
   warnings: readonly Problem[];
 }
 
-/** The input from which a deploy is planned. */
-export interface DeployInput {
-  /** The node that runs the operation. */
-  coordinator: string;
+/** The app and its new release. A start-first deploy needs nothing else. */
+export interface DeployBase {
   identity: Identity;
   /** The directory of the new release, which is the same on every node. */
   releaseDir: string;
   /** The directory that contains all release directories. */
   root: string;
   existing: ExistingRecord | undefined;
+  /** The record to commit. */
+  record: AppRecord;
+  release: Release;
+  /** The app's current state on the new master. */
+  survey: NodeSurvey;
+  inMaintenance: boolean;
+}
+
+/** The input for stopping services, filling their volumes and starting them. A partial deploy needs this. */
+export interface StopFirstInput extends DeployBase {
+  data: ReleaseData;
   /** Volumes that other apps use too. They are never removed, and `existing` does not list them. */
   protectedVolumes?: readonly string[];
   /** Volumes that other apps write to on the new master. Their data is never replaced. */
   jointlyWritten?: readonly string[];
-  /** The record to commit. */
-  record: AppRecord;
-  release: Release;
+  /** For a new preview: the locked app whose data it starts with, and that app's running release. */
+  copyOf?: (NamedRecord & { release: Pick<Release, 'volumes'> }) | undefined;
+  /** The app's current state on the old master, if that is another node. */
+  oldSurvey: NodeSurvey | undefined;
   /** For a rollback: the earlier release to return to. */
   target?: PastRelease | undefined;
+  /** True for an update: the same commit with the newest images from the registries. */
+  newest?: boolean | undefined;
+}
+
+/** The input for replacing everything, which may also move, convert or adapt the data. */
+export interface FullReplacementInput extends StopFirstInput {
   /**
    * The images to reuse, and a node that has them. `areLost` means that no node can send all of
    * them, so the master rebuilds those that it is missing. If null, all images are built or pulled.
    */
   images: (PastRelease['images'] & { areLost?: true }) | null;
-  /** The images, by service, that the master has pulled or built before the plan, and their sources. */
-  prepared?: { ids: Readonly<Record<string, string>>; origins: ImageOrigins } | undefined;
-  /** True for an update: the same commit with the newest images from the registries. */
-  newest?: boolean | undefined;
-  /** Set if the update is limited to given digests. */
-  selection?: ImageSelection | undefined;
-  /**
-   * True if the peers have no certificates. They cannot send images, so each node builds its own.
-   */
-  insecure: boolean;
-  data: ReleaseData;
-  /** For a new preview: the locked app whose data it starts with, and that app's running release. */
-  copyOf?: (NamedRecord & { release: Pick<Release, 'volumes'> }) | undefined;
-  /** The app's current state on the new master. */
-  survey: NodeSurvey;
-  /** The app's current state on the old master, if that is another node. */
-  oldSurvey: NodeSurvey | undefined;
-  /** The surveys of the additional nodes that run or will run services, and that can take part. */
-  additionalSurveys: Readonly<Record<string, NodeSurvey>>;
-  /** Set if an app with settings gets a new release on its master. */
-  comparison?: ReleaseComparison | undefined;
   /** The databases to convert, and the image IDs of the running ones by service. */
   conversions?: { list: readonly DatabaseConversion[]; images: Record<string, string> } | undefined;
   /** For a new preview with other database images: the IDs of the original's, by service. */
   originalDatabases?: Record<string, string> | undefined;
   /** The ID of the operation. A conversion needs it for the maintenance mode. */
   requestId?: string;
+  /** Whether update.sh runs if the release has one. */
   update: boolean;
-  inMaintenance: boolean;
-  /** The app's list of releases. */
-  releases: readonly PastRelease[];
+  /** Milliseconds since the epoch. */
+  now: number;
+}
+
+/** The input for updating the additional nodes, and replacing everything on the master. */
+export interface RollingUpdateInput extends FullReplacementInput {
+  /** The surveys of the additional nodes that run or will run services, and that can take part. */
+  additionalSurveys: Readonly<Record<string, NodeSurvey>>;
+  /** True if the peers have no certificates. They cannot send images, so each node builds its own. */
+  insecure: boolean;
+}
+
+/** The input for choosing the replacement, and for the steps that every deploy has before and after it. */
+export interface DeployInput extends RollingUpdateInput {
+  /** The node that runs the operation. */
+  coordinator: string;
   /** Names of the live members. */
   live: readonly string[];
+  /** The app's list of releases. */
+  releases: readonly PastRelease[];
+  /** The images, by service, that the master has pulled or built before the plan, and their sources. */
+  prepared?: { ids: Readonly<Record<string, string>>; origins: ImageOrigins } | undefined;
+  /** Set if the update is limited to given digests. */
+  selection?: ImageSelection | undefined;
+  /** Set if an app with settings gets a new release on its master. */
+  comparison?: ReleaseComparison | undefined;
+  writes?: WritesFinding;
+  /** The last snapshots of earlier volumes with the release's names, to save as safety snapshots. */
+  lastStates?: readonly { node: string; name: string }[];
+  /** Whether the last step checks that the app could fail over to its replica node. */
+  checksSlave?: boolean;
+}
+
+/** The caller's findings that a plan only reports. They affect no step. */
+export interface DeployNotes {
   /** Warnings from the caller's own checks. The plan lists them after the planner's. */
   warnings?: readonly Problem[];
   /** Warnings that the plan lists after those about anonymous volumes. */
@@ -105,12 +131,5 @@ export interface DeployInput {
   /** Hides other owners' apps in the warnings, except in those of `review`. */
   redact?: ((warning: Problem) => Problem) | undefined;
   review?: RecordReview | undefined;
-  writes?: WritesFinding;
-  /** The last snapshots of earlier volumes with the release's names, to save as safety snapshots. */
-  lastStates?: readonly { node: string; name: string }[];
-  /** Whether the last step checks that the app could fail over to its slave. */
-  checksSlave?: boolean;
   expected?: MoveEstimate | undefined;
-  /** Milliseconds since the epoch. */
-  now: number;
 }

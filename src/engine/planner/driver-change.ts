@@ -5,24 +5,24 @@ import { createWarning } from '../../lib/warnings.ts';
 import { REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { DeployBase, DeployInput, FullReplacementInput, StopFirstInput } from './deploy-input.ts';
 
 // Docker ignores the declared driver and options if a volume of that name exists already. These
 // functions compare a release's volumes with what Docker really has.
 
 /** Returns the volumes that the release declares as replicated and that a node has elsewhere. */
-function misplacedOn(survey: NodeSurvey | undefined, { release }: DeployInput): ReleaseVolume[] {
+function misplacedOn(survey: NodeSurvey | undefined, { release }: DeployBase): ReleaseVolume[] {
   return release.volumes.filter(({ full, replicated }) => replicated && survey?.outsideStore?.[full]);
 }
 
 /** Returns the volumes whose data this deploy copies from Docker's `local` driver to the store. */
-export function volumesToImport(input: DeployInput): ReleaseVolume[] {
+export function volumesToImport(input: StopFirstInput): ReleaseVolume[] {
   const hiding = volumesHidingReplicas(input);
   return misplacedOn(input.survey, input).filter(({ full }) => !hiding.includes(full));
 }
 
 /** Returns the `local` volumes that Docker would mount instead of the replicas in a takeover. */
-function volumesHidingReplicas(input: DeployInput): string[] {
+function volumesHidingReplicas(input: StopFirstInput): string[] {
   const { existing, record, data, survey } = input;
   if (data.from !== 'replicas' || !existing || existing.record.master === record.master) return [];
   return misplacedOn(survey, input)
@@ -34,7 +34,7 @@ function volumesHidingReplicas(input: DeployInput): string[] {
  * Adds the step that saves and removes those volumes, and returns their names. A move is refused
  * instead, but a takeover cannot wait for an operator.
  */
-export function addHidingVolumeRemoval(steps: PlanBuilder, input: DeployInput): string[] {
+export function addHidingVolumeRemoval(steps: PlanBuilder, input: StopFirstInput): string[] {
   const names = volumesHidingReplicas(input);
   if (names.length === 0) return names;
   steps.add(input.record.master, 'save and remove the local volumes that hide the replicas', {
@@ -48,7 +48,7 @@ export function addHidingVolumeRemoval(steps: PlanBuilder, input: DeployInput): 
 }
 
 /** @throws CoveyError `refused` if the release would run on other storage than it declares */
-export function assertVolumeDrivers(input: DeployInput): void {
+export function assertVolumeDrivers(input: StopFirstInput): void {
   const { identity, existing, record, release, survey, oldSurvey } = input;
   const { master } = record;
   const oldMaster = existing?.record.master ?? master;
@@ -97,7 +97,7 @@ function hasOtherOptions({ full, optionsDigest }: ReleaseVolume, { outsideStore 
 }
 
 /** Adds the check that runs before the app is stopped. */
-export function addVolumeImportCheck(steps: PlanBuilder, input: DeployInput): void {
+export function addVolumeImportCheck(steps: PlanBuilder, input: FullReplacementInput): void {
   const action = importAction(input);
   if (action.volumes.length === 0) return;
   const title = 'check that the local volumes can be copied';
@@ -105,12 +105,12 @@ export function addVolumeImportCheck(steps: PlanBuilder, input: DeployInput): vo
 }
 
 /** Adds the copy itself. The app must be stopped by then. */
-export function addVolumeImport(steps: PlanBuilder, input: DeployInput): void {
+export function addVolumeImport(steps: PlanBuilder, input: FullReplacementInput): void {
   const action = importAction(input);
   if (action.volumes.length > 0) steps.add(input.record.master, 'copy the local volumes to BTRFS', action);
 }
 
-function importAction(input: DeployInput) {
+function importAction(input: FullReplacementInput) {
   const volumes = volumesToImport(input).map(({ full, noCopyOnWrite }) => ({
     name: full,
     copyOnWrite: !noCopyOnWrite,

@@ -8,8 +8,8 @@ import { createWarning } from '../../lib/warnings.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, registerAction } from '../plan.ts';
-import { updateRankOf } from './balanced.ts';
 import { addHold, addStartupHold, slowStopWarnings } from './cutover.ts';
+import { updateRankOf } from './node-roles.ts';
 import { runningImagesOf } from './release-steps.ts';
 import type { VolumePlanInput } from './snapshot.ts';
 

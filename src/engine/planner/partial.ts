@@ -1,100 +1,56 @@
 import type { ComparedService, ServiceChange } from '../../app/changes/service-change.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
-import { canReplaceUpstreams } from '../../app/replace-upstreams.ts';
-import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
 import { isServiceStopped } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addHold } from './cutover.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { DeployBase, DeployInput, StopFirstInput } from './deploy-input.ts';
 import { knownGoodServices } from './release-steps.ts';
 import { addStandIn, type StartFirstDeploy } from './start-first.ts';
 import { findOtherWriters, finishedServicesOf, hasOwnVolumes } from './undo.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
-/** A deploy of an app with settings that replaces only the services that have changed. */
-export interface PartialDeploy {
-  before: ExistingRecord;
-  services: readonly ComparedService[];
+/** The compared services, by the effect that the release has on them. */
+export interface ServiceGroups {
   changed: readonly ComparedService[];
   kept: readonly ComparedService[];
-  /** The new containers of these services start before the old ones stop. */
-  startFirst: StartFirstDeploy | undefined;
-  /** Why the services that are marked for start-first have to stop first, if they do. */
-  startFirstObstacle: string | undefined;
-  /** The services that `--start-first` has to name for this deploy to hold no requests. */
-  startFirstCandidates: readonly string[];
-  /** Clients must wait while the changed services are down. */
-  needsHold: boolean;
+  /** The changed services that have containers, which clients or other services may call. */
+  servers: readonly ComparedService[];
 }
 
-const namesOf = (services: readonly ComparedService[]): string[] => services.map(({ service }) => service);
+/** A deploy of an app with settings that replaces only the services that have changed. */
+export interface PartialDeploy extends ServiceGroups {
+  before: ExistingRecord;
+  /** The new containers of these services start before the old ones stop. */
+  startFirst?: StartFirstDeploy;
+}
 
-/** Returns the partial deploy, or undefined if the release has not been compared with a running one. */
-export function findPartialDeploy(input: DeployInput): PartialDeploy | undefined {
-  const { existing, comparison, release } = input;
-  if (!existing || !comparison || !('services' in comparison)) return undefined;
-  const { services } = comparison;
+export const namesOf = (services: readonly ComparedService[]): string[] =>
+  services.map(({ service }) => service);
+
+export function groupServices(services: readonly ComparedService[]): ServiceGroups {
   const changed = services.filter(({ change }) => change !== 'kept');
-  const kept = services.filter(({ change }) => change === 'kept');
-  const servers = changed.filter(({ role, containers }) => role === 'server' && containers.length > 0);
-  const marked = namesOf(servers).filter((name) => release.swap?.services.includes(name));
-  const unmarked = namesOf(servers).filter((name) => !marked.includes(name));
-  const obstacle = findStartFirstObstacle(input, { changed, kept, servers });
-  const isStartFirst = marked.length > 0 && unmarked.length === 0 && obstacle === undefined;
-  const routed = upstreamsOf(input.record).map(({ container }) => container);
-  const isCandidate = ({ service, canRunTwice }: ComparedService) =>
-    canRunTwice && routed.includes(input.record.ct[service] ?? '');
-  const ct = Object.fromEntries(Object.entries(input.record.ct).filter(([name]) => marked.includes(name)));
-  const old = servers.flatMap(({ containers }) => containers.map(({ id }) => id));
-  const isRequested = marked.length > 0 && release.swap?.asked && !isStartFirst;
   return {
-    before: existing,
-    services,
     changed,
-    kept,
-    startFirst: isStartFirst ? { before: existing, services: marked, old, ct, isPartial: true } : undefined,
-    startFirstObstacle: isRequested ? (obstacle ?? `${unmarked.join(', ')} must be replaced too`) : undefined,
-    startFirstCandidates: obstacle === undefined && servers.every(isCandidate) ? unmarked : [],
-    needsHold: !isStartFirst && (servers.length > 0 || changed.some(({ role }) => role === 'prerequisite')),
+    kept: services.filter(({ change }) => change === 'kept'),
+    servers: changed.filter(({ role, containers }) => role === 'server' && containers.length > 0),
   };
 }
 
-/** Returns why the changed `servers` could not run twice in this deploy, whatever their settings. */
-function findStartFirstObstacle(
-  { record, existing, survey, inMaintenance }: DeployInput,
-  { changed, kept, servers }: Record<'changed' | 'kept' | 'servers', readonly ComparedService[]>,
-): string | undefined {
-  if (inMaintenance) return 'the app is in maintenance mode';
-  const isSpare = ({ id }: { id: string }) => survey.containers.some((each) => each.id === id && each.spare);
-  const unfit = [
-    ...changed.filter(({ canCreateEarly }) => !canCreateEarly),
-    ...servers.filter(({ change, containers }) => change === 'removed' || !containers.every(isSpare)),
-    ...servers.filter(({ service }) => isServiceStopped(record, service)),
-  ];
-  if (unfit.length > 0) return `${namesOf([...new Set(unfit)]).join(', ')} cannot be replaced side by side`;
-  if (servers.some(({ service }) => survey.linked?.services.includes(service)))
-    return 'other apps are linked to it';
-  const caching = kept.filter(({ cachesAddresses }) => cachesAddresses);
-  if (caching.length > 0) return `${namesOf(caching).join(', ')} would keep the address of the old container`;
-  const entries = [record, existing?.record].flatMap((each) => Object.keys(each?.haproxy ?? {}));
-  if (proxiedPortsIn(entries).length < entries.length) return 'the app uses HAPROXY';
-  const ct = Object.fromEntries(
-    Object.entries(record.ct).filter(([name]) => namesOf(servers).includes(name)),
-  );
-  const canReroute = record.caddyfile === '' || canReplaceUpstreams({ caddyfile: record.caddyfile, ct });
-  return canReroute ? undefined : 'a site does not use plain HTTP to reach its container';
-}
+/** Returns whether clients must wait while the changed services are down. */
+const mustHoldRequests = ({ startFirst, servers, changed }: PartialDeploy): boolean =>
+  !startFirst && (servers.length > 0 || changed.some(({ role }) => role === 'prerequisite'));
 
 /** Adds the steps of a partial deploy up to the commit. */
 export function addPartialDeploy(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: StopFirstInput,
   partial: PartialDeploy,
 ): ReleaseSources['data'] {
   const { identity, releaseDir, record, release, survey, inMaintenance } = input;
-  const { before, changed, kept, startFirst, needsHold } = partial;
+  const { before, changed, kept, startFirst } = partial;
+  const needsHold = mustHoldRequests(partial);
   const { name, project } = identity;
   const { master } = record;
   const newVolumes = release.volumes.map(({ full }) => full).filter((full) => !survey.volumes.includes(full));
@@ -169,7 +125,7 @@ export function addPartialDeploy(
 /** Adds the `prepare` step. Returns whether it creates the new containers. */
 function addPrepare(
   steps: PlanBuilder,
-  { identity, releaseDir, record }: DeployInput,
+  { identity, releaseDir, record }: DeployBase,
   { changed, kept, startFirst }: PartialDeploy,
   newVolumes: string[],
 ): boolean {
@@ -200,14 +156,14 @@ function addPrepare(
 /** Adds the snapshots for an undo or a rollback. Returns the ID of that step, or an empty string. */
 function addSnapshot(
   steps: PlanBuilder,
-  input: DeployInput,
-  { before, needsHold }: PartialDeploy,
+  input: StopFirstInput,
+  partial: PartialDeploy,
   { running, writers }: Record<'running' | 'writers', string[]>,
 ): string {
   const { identity, record, survey, inMaintenance, jointlyWritten = [] } = input;
   const seeded = volumesToSeed(input).map(({ name }) => name);
   // The survey covers only the new release's volumes. A rollback needs the others too.
-  const all = [...new Set([...before.record.volumes, ...record.volumes])].filter(
+  const all = [...new Set([...partial.before.record.volumes, ...record.volumes])].filter(
     (volume) =>
       !record.volumes.includes(volume) || (survey.volumes.includes(volume) && !seeded.includes(volume)),
   );
@@ -222,7 +178,8 @@ function addSnapshot(
     );
   if (volumes.length === 0) return '';
   const title = 'take a snapshot of each volume';
-  if (!needsHold) return steps.add(record.master, title, { kind: 'keep', volumes, skipsMissing: true });
+  if (!mustHoldRequests(partial))
+    return steps.add(record.master, title, { kind: 'keep', volumes, skipsMissing: true });
   const isHolding = hasHold(steps);
   return steps.add(record.master, title, {
     kind: 'snapshot',
@@ -240,7 +197,7 @@ function addSnapshot(
 const hasHold = (steps: PlanBuilder): boolean => steps.list.some(({ action }) => action.kind === 'hold');
 
 /** Adds the step that follows the commit if a kept service has lost its last route. */
-export function addDetach(steps: PlanBuilder, input: DeployInput, { kept }: PartialDeploy): void {
+export function addDetach(steps: PlanBuilder, input: DeployBase, { kept }: PartialDeploy): void {
   const leaving = namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'leaves'));
   if (leaving.length === 0) return;
   const action = {

@@ -1,24 +1,21 @@
 import { appModelOf } from '../../app/model.ts';
-import { type AppRecord, deploymentOf } from '../../app/record.ts';
-import { isAppStopped } from '../../app/stopped.ts';
+import type { AppRecord } from '../../app/record.ts';
 import { BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
-import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
-import { addConversion, addConversionCutover } from './conversion.ts';
+import { addConversion } from './conversion.ts';
 import { addDataCopy } from './copied-data.ts';
 import { addStartupHold } from './cutover.ts';
-import type { DeployInput, ReleaseData } from './deploy-input.ts';
+import type { FullReplacementInput, ReleaseData, StopFirstInput } from './deploy-input.ts';
 import { addHidingVolumeRemoval, addVolumeImport } from './driver-change.ts';
-import { addCertificates } from './release-steps.ts';
+import { addCertificates, runsUpdateScript } from './release-steps.ts';
 import { addRestore, addSnapshotFetch } from './restore.ts';
 import { MAX_SEND_ROUNDS } from './rounds.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
-import { restartFieldsOf } from './undo.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
-export function arrivingVolumes({ existing, record, data, protectedVolumes = [] }: DeployInput): string[] {
+export function arrivingVolumes({ existing, record, data, protectedVolumes = [] }: StopFirstInput): string[] {
   if (data.from === 'snapshots') return data.choices.map(({ volume }) => volume);
   if (!existing || existing.record.master === record.master) return [];
   // A failover includes shared volumes, since using a replica takes nothing away from the other
@@ -27,11 +24,18 @@ export function arrivingVolumes({ existing, record, data, protectedVolumes = [] 
   return oldVolumes.filter((volume) => record.volumes.includes(volume));
 }
 
+/** Adds the steps that divert the requests from the previous release, and stop it. */
+export type AddStop = (old: AppRecord) => void;
+
 /**
  * Adds the steps that stop the previous release and put the data in place. Returns the source of
  * the previous release's snapshots.
  */
-export function addDataSteps(steps: PlanBuilder, input: DeployInput): ReleaseSources['data'] {
+export function addDataSteps(
+  steps: PlanBuilder,
+  input: FullReplacementInput,
+  addStop: AddStop,
+): ReleaseSources['data'] {
   const { existing, record, data } = input;
   if (!existing) {
     addVolumeImport(steps, input);
@@ -42,7 +46,9 @@ export function addDataSteps(steps: PlanBuilder, input: DeployInput): ReleaseSou
   if (data.from === 'replicas') return addReplicaData(steps, input, data);
   const old = existing.record;
   const from =
-    old.master === record.master ? addInPlaceData(steps, input, old) : addMovedData(steps, input, old);
+    old.master === record.master
+      ? addInPlaceData(steps, input, old, addStop)
+      : addMovedData(steps, input, old, addStop);
   return { from, snapshots: {} };
 }
 
@@ -52,7 +58,7 @@ export function addDataSteps(steps: PlanBuilder, input: DeployInput): ReleaseSou
  */
 function addDestroyedAppRestore(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: FullReplacementInput,
   choices: readonly SnapshotChoice[],
 ): void {
   const { identity, record, survey } = input;
@@ -61,37 +67,22 @@ function addDestroyedAppRestore(
   addRestore(steps, { ...options, title: "restore the app's volumes" }, choices);
 }
 
-/** Holds or reroutes requests, then stops the previous release, unless it is to be stopped last. */
-function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
-  const { identity, record, survey, oldSurvey = survey, inMaintenance } = input;
-  const { name, project } = identity;
-  if (input.conversions) addConversionCutover(steps, input, old);
-  else addCutover(steps, input, { old, survey: oldSurvey, nextSurvey: survey, inMaintenance });
-  if (isOldMasterStoppedLast(input)) return;
-  const { images, running } = oldSurvey;
-  const deployment = deploymentOf(input.root, name, project, old);
-  steps.add(old.master, 'stop the containers', {
-    kind: 'stop',
-    ...deployment,
-    images,
-    running,
-    ...restartFieldsOf(input, old),
-    // No node starts a stopped app after a boot.
-    ...(record.master !== old.master && !isAppStopped(old) && { movesTo: record.master }),
-  });
-}
-
 /**
  * Adds the steps for an app that stays on its master. The volumes are snapshotted first, for an
  * undo or a rollback. Returns the ID of that step, or an empty string if there is none.
  */
-function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord): string {
+function addInPlaceData(
+  steps: PlanBuilder,
+  input: FullReplacementInput,
+  old: AppRecord,
+  addStop: AddStop,
+): string {
   const { identity, record, data, survey, jointlyWritten = [] } = input;
   const { master } = record;
   const { project } = identity;
   const choices = data.from === 'snapshots' ? data.choices : [];
   addSnapshotFetch(steps, master, choices);
-  addStop(steps, input, old);
+  addStop(old);
   // The import removes containers, and the undo of the copy makes up for that, so it must run later.
   addMountCopy(steps, input);
   addVolumeImport(steps, input);
@@ -123,7 +114,12 @@ function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord):
  * Adds the steps that send the volumes to the new master, most of the data before the stop. Returns
  * the ID of the step that sends the rest.
  */
-function addMovedData(steps: PlanBuilder, input: DeployInput, old: AppRecord): string {
+function addMovedData(
+  steps: PlanBuilder,
+  input: FullReplacementInput,
+  old: AppRecord,
+  addStop: AddStop,
+): string {
   const { identity, record, survey } = input;
   const { name, project } = identity;
   const { master: from } = old;
@@ -138,7 +134,7 @@ function addMovedData(steps: PlanBuilder, input: DeployInput, old: AppRecord): s
   }
   const isCreated = addCreate(steps, input, { volumes, from: firstSend });
   addCertificates(steps, input, { node: to, from });
-  addStop(steps, input, old);
+  addStop(old);
   if (volumes.length > 0) {
     finalSend = steps.add(from, `send the remaining changes to ${to}`, send);
     const present = survey.volumes.filter((volume) => volumes.includes(volume));
@@ -156,10 +152,10 @@ function addMovedData(steps: PlanBuilder, input: DeployInput, old: AppRecord): s
  */
 function addCreate(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: FullReplacementInput,
   { volumes, from }: { volumes: string[]; from: string },
 ): boolean {
-  const { identity, releaseDir, record, release, survey, update } = input;
+  const { identity, releaseDir, record, release, survey } = input;
   if (!survey.creates || survey.volumes.length > 0) return false;
   // The step removes its new volumes after a tolerated failure, and nothing would fill them again.
   const seeded = volumesToSeed(input).map(({ name }) => name);
@@ -173,7 +169,7 @@ function addCreate(
     from,
     newVolumes: all.filter((full) => !volumes.includes(full)),
     // A tenant's script runs later, once the app has started.
-    scripted: update && release.hasUpdateScript && !record.owner,
+    scripted: runsUpdateScript(input) && !record.owner,
   });
   return true;
 }
@@ -184,7 +180,7 @@ function addCreate(
  */
 function addReplicaData(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: FullReplacementInput,
   { fence }: Extract<ReleaseData, { from: 'replicas' }>,
 ): ReleaseSources['data'] {
   const { record, survey } = input;

@@ -13,7 +13,13 @@ import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { type PlanBuilder, registerAction } from '../plan.ts';
 import { addStartupHold } from './cutover.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type {
+  DeployBase,
+  DeployInput,
+  FullReplacementInput,
+  RollingUpdateInput,
+  StopFirstInput,
+} from './deploy-input.ts';
 
 export interface ReleaseScript {
   script: string;
@@ -22,10 +28,17 @@ export interface ReleaseScript {
   suffix?: string;
 }
 
+export const runsUpdateScript = ({ update, release }: FullReplacementInput): boolean =>
+  update && release.hasUpdateScript;
+
+/** Returns the container name of each of `services`. */
+export const containerNamesOf = ({ ct }: AppRecord, services: readonly string[]): Record<string, string> =>
+  Object.fromEntries(Object.entries(ct).filter(([service]) => services.includes(service)));
+
 /** Lets a node fetch the commit from the master, so that it needs no access to the repository. */
 export function addFetch(
   steps: PlanBuilder,
-  { identity, releaseDir, record, release }: DeployInput,
+  { identity, releaseDir, record, release }: DeployBase,
   node: string,
 ): void {
   const { project, repoUrl: repo, branch } = identity;
@@ -53,7 +66,7 @@ export function addSlaveFetch(steps: PlanBuilder, input: DeployInput): void {
 /** Copies the certificates before any request arrives, so that none has to be reissued. */
 export function addCertificates(
   steps: PlanBuilder,
-  { identity, record }: DeployInput,
+  { identity, record }: DeployBase,
   { node, from }: { node: string; from: string },
 ): void {
   const own = validSiteHosts(identity.name, record);
@@ -71,7 +84,7 @@ export function imageTransferTitle({ record, insecure }: Pick<DeployInput, 'reco
 /** Lets a node get the images that step `from` has built or obtained on the master. */
 export function addImages(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: RollingUpdateInput,
   node: string,
   options: { from: string; images?: Record<string, string>; services?: string[] },
   suffix?: string,
@@ -88,7 +101,7 @@ export function addImages(
 }
 
 /** Lets a node prepare for a tenant's containers, or reject them. */
-export function addAdmit(steps: PlanBuilder, { record, data, target }: DeployInput, node: string): void {
+export function addAdmit(steps: PlanBuilder, { record, data, target }: StopFirstInput, node: string): void {
   const { owner: tenant } = record;
   if (!tenant) return;
   const grows = data.from === 'volumes' && target === undefined;
@@ -141,7 +154,7 @@ export function addLastStateSaving(steps: PlanBuilder, { lastStates = [] }: Depl
  */
 export function addStart(
   steps: PlanBuilder,
-  input: DeployInput,
+  input: FullReplacementInput,
   /**
    * `known`: the services that ran before. `scripts`: run in a container before the health check.
    */
@@ -198,9 +211,10 @@ export function addStart(
  * Returns whether the plan fails over the commit that was running. An undo would then only prolong the
  * outage. New code must prove healthy as in any deploy, because the running commit is still an option.
  */
-function resumesRunningCode({ data, existing, release, update }: DeployInput): boolean {
+function resumesRunningCode(input: FullReplacementInput): boolean {
+  const { data, existing, release } = input;
   const isSameCommit = (existing?.record.commit ?? release.commit) === release.commit;
-  return data.from === 'replicas' && isSameCommit && !(update && release.hasUpdateScript);
+  return data.from === 'replicas' && isSameCommit && !runsUpdateScript(input);
 }
 
 /** Stops the services that are recorded as stopped, in case a script has started them. */
@@ -341,7 +355,7 @@ export function runningImagesOf(
  * the same commit gets a new ID, so it maps to null, which matches any image. The result is empty
  * for a rollback to an earlier release or to earlier data.
  */
-export function knownGoodServices(input: DeployInput, newVolumes: readonly string[]): KnownServiceImages {
+export function knownGoodServices(input: StopFirstInput, newVolumes: readonly string[]): KnownServiceImages {
   const { existing, record, release, survey, oldSurvey = survey, data, target } = input;
   if (!existing || target || data.from !== 'volumes') return {};
   const { commit, master, settings } = existing.record;
@@ -359,7 +373,7 @@ export function knownGoodServices(input: DeployInput, newVolumes: readonly strin
 /** Adds the step that passes the links to the master if no node has a record with them, as in a rename. */
 export function addFirstLinks(
   steps: PlanBuilder,
-  { existing, identity, releaseDir, record }: DeployInput,
+  { existing, identity, releaseDir, record }: DeployBase,
 ): void {
   const { links, master } = record;
   if (existing || !links?.length) return;

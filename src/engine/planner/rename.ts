@@ -8,6 +8,7 @@ import { releaseImageIds } from '../../app/releases.ts';
 import { type NameChange, renamedVolume } from '../../app/rename.ts';
 import { onlyRunningField } from '../../app/stopped.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
+import type { Problem } from '../../lib/problem.ts';
 import type { RenameVolumesAction } from '../actions/rename-volumes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder, registerAction, type Step } from '../plan.ts';
@@ -27,6 +28,8 @@ export interface RenameInput {
   nodes: readonly string[];
   /** A first deploy of the running release under the new name, whose volumes exist already. */
   deploy: DeployInput;
+  /** Warnings from the caller's own checks. */
+  warnings: readonly Problem[];
 }
 
 /**
@@ -64,7 +67,7 @@ export function planRename(input: RenameInput): Plan {
       ...(deploy.writes?.warning ? [deploy.writes.warning] : []),
       ...slowStopWarnings(steps, survey),
       ...clientCertificateWarnings(steps, { old, next: deploy.record }),
-      ...(deploy.warnings ?? []),
+      ...input.warnings,
     ],
   };
 }

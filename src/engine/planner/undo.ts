@@ -9,7 +9,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { Step } from '../plan.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { DeployBase, FullReplacementInput, StopFirstInput } from './deploy-input.ts';
 
 /** Returns the services that have completed. A task has no container if an earlier undo has skipped it. */
 export const finishedServicesOf = (services: readonly string[], { containers }: NodeSurvey): string[] =>
@@ -17,7 +17,7 @@ export const finishedServicesOf = (services: readonly string[], { containers }: 
 
 /** Returns the fields of the `stop` step of all services that select the ones for its undo. */
 export function restartFieldsOf(
-  { record, images, survey, oldSurvey = survey }: DeployInput,
+  { record, images, survey, oldSurvey = survey }: FullReplacementInput,
   old: AppRecord,
 ): { only?: string[]; tasks?: string[] } {
   // A move starts the same release, whose tasks can run as in a restart.
@@ -32,7 +32,7 @@ export function restartFieldsOf(
  * @param running the services that keep running
  */
 export function findOtherWriters(
-  { survey, release, jointlyWritten = [] }: DeployInput,
+  { survey, release, jointlyWritten = [] }: StopFirstInput,
   running: readonly ComparedService[],
 ): string[] {
   const isPublished = (name: string) =>
@@ -46,7 +46,7 @@ export function findOtherWriters(
 }
 
 /** Whether no other service of the new release mounts a volume of this one. */
-export function hasOwnVolumes({ release }: DeployInput, { service, volumes }: ComparedService): boolean {
+export function hasOwnVolumes({ release }: DeployBase, { service, volumes }: ComparedService): boolean {
   const paths = (release.summary?.paths ?? []).filter(({ volume = '' }) => volumes.includes(volume));
   return paths.every(({ mounts }) => mounts.every((mount) => mount.startsWith(`${service}:`)));
 }
@@ -62,7 +62,7 @@ function findUndoObstacle(steps: readonly Step[]): string | undefined {
 export const restoresDataOnFailure = (steps: readonly Step[]): boolean =>
   findUndoObstacle(steps) === undefined;
 
-export function keptDataWarnings({ existing }: DeployInput, steps: readonly Step[]): Problem[] {
+export function keptDataWarnings({ existing }: DeployBase, steps: readonly Step[]): Problem[] {
   const obstacle = findUndoObstacle(steps);
   const startsContainers = steps.some(({ action }) => action.kind === 'start');
   if (obstacle === undefined || !startsContainers || !existing?.record.volumes.length) return [];

@@ -17,7 +17,7 @@ import type { CopyAction } from '../actions/copy-mounts.ts';
 import type { FilledVolume } from '../actions/filled-volumes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
-import type { DeployInput } from './deploy-input.ts';
+import type { StopFirstInput } from './deploy-input.ts';
 
 type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image' | 'inContainer'>;
 
@@ -36,14 +36,14 @@ type RunningMount = NonNullable<NodeSurvey['mounted']>[number]['mounts'][number]
 };
 
 /** Returns the volumes that the deploy copies from another app, and those that it cannot copy. */
-export function copiedVolumesOf({ copyOf, release, record }: DeployInput): CommonVolumes | undefined {
+export function copiedVolumesOf({ copyOf, release, record }: StopFirstInput): CommonVolumes | undefined {
   // A kept rehearsal gets all the data that a deploy would get, even if a label says it is not migrable.
   const unlabeled = release.volumes.map((volume) => ({ ...volume, labels: {} }));
   return copyOf && commonVolumes(copyOf.release, record.trial?.rehearsal ? { volumes: unlabeled } : release);
 }
 
 /** Returns the volumes that neither exist on the master nor get their data from a snapshot or a node. */
-export function newDataVolumes(input: DeployInput): NewDataVolume[] {
+export function newDataVolumes(input: StopFirstInput): NewDataVolume[] {
   const { existing, record, release, survey, data, protectedVolumes = [] } = input;
   const restored = data.from === 'snapshots' ? data.choices.map(({ volume }) => volume) : [];
   // A failover also restores the volumes that the app shares with others.
@@ -73,13 +73,13 @@ export function newDataVolumes(input: DeployInput): NewDataVolume[] {
 const EMPTY_SEED = '.git/covey-empty';
 
 /** Returns undefined for a plain or anonymous volume, which gets its files and its owner from the image. */
-function seedOf(input: DeployInput, { path, seed, volume }: SummaryPath): string | undefined {
+function seedOf(input: StopFirstInput, { path, seed, volume }: SummaryPath): string | undefined {
   const replacesOtherStorage = volume === generatedName(input, path) && !parseServiceMount(path);
   return seed ?? (replacesOtherStorage ? EMPTY_SEED : undefined);
 }
 
 /** Returns the mount in which the running release has the data of a path, if it has any. */
-function findCopySource(input: DeployInput, path: SummaryPath): CopySource | undefined {
+function findCopySource(input: StopFirstInput, path: SummaryPath): CopySource | undefined {
   const mounts = ((input.oldSurvey ?? input.survey).mounted ?? []).flatMap(
     ({ name: container, service, imageId, mounts: all }) =>
       all.map((mount): RunningMount => ({ ...mount, container, service, imageId })),
@@ -103,12 +103,12 @@ interface Candidate {
   subpath: string;
 }
 
-const generatedName = ({ identity }: DeployInput, path: string) =>
+const generatedName = ({ identity }: StopFirstInput, path: string) =>
   `${identity.project}_${generatedVolumeKey(path)}`;
 
 /** Finds a directory in a bind mount, or in the volume of a directory that contains it. */
 function directorySources(
-  input: DeployInput,
+  input: StopFirstInput,
   { path }: SummaryPath,
   mounts: readonly RunningMount[],
 ): Candidate[] {
@@ -140,7 +140,7 @@ function directorySources(
  * not copied, because that is how a user starts with an empty one.
  */
 function replacedVolumes(
-  input: DeployInput,
+  input: StopFirstInput,
   path: SummaryPath,
   mounts: readonly RunningMount[],
 ): Candidate[] {
@@ -159,7 +159,7 @@ function replacedVolumes(
 }
 
 /** @throws CoveyError `refused` if a deploy both moves the app and has to copy data on its old master */
-export function assertCopiesStayOnNode(input: DeployInput): void {
+export function assertCopiesStayOnNode(input: StopFirstInput): void {
   const from = input.existing?.record.master;
   const copied = newDataVolumes(input).filter(({ copy }) => copy);
   if (from === input.record.master || copied.length === 0) return;
@@ -171,14 +171,14 @@ export function assertCopiesStayOnNode(input: DeployInput): void {
 }
 
 /** Returns the new volumes that are filled from the source. */
-export function volumesToSeed(input: DeployInput): (FilledVolume & { seed: string })[] {
+export function volumesToSeed(input: StopFirstInput): (FilledVolume & { seed: string })[] {
   return newDataVolumes(input).flatMap(({ volume, copy }) =>
     copy || volume.seed === undefined ? [] : [{ ...volume, seed: volume.seed }],
   );
 }
 
 /** Adds the step that fills new volumes from the source. The previous release may still be running. */
-export function addSeed(steps: PlanBuilder, input: DeployInput): void {
+export function addSeed(steps: PlanBuilder, input: StopFirstInput): void {
   const { releaseDir, record } = input;
   const volumes = volumesToSeed(input);
   if (volumes.length === 0) return;
@@ -190,7 +190,7 @@ export function addSeed(steps: PlanBuilder, input: DeployInput): void {
  * Adds the step that copies the previous release's data into new volumes. The app must be stopped by
  * then. The step is also needed without a copy, because its undo brings back anonymous volumes.
  */
-export function addMountCopy(steps: PlanBuilder, input: DeployInput): void {
+export function addMountCopy(steps: PlanBuilder, input: StopFirstInput): void {
   const { releaseDir, identity, record, survey } = input;
   const { project } = identity;
   // A copy from outside the source has no seed, so that its files keep their owners.

@@ -4,8 +4,7 @@ import { userSettingsOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
-import { volumesToImport } from '../../../engine/planner/driver-change.ts';
-import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
+import { findFullRestartReason } from '../../../engine/planner/replacement-rules.ts';
 import { findSecretChanges } from '../../secrets/index.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 import { olderNodes } from './writes-guard.ts';
@@ -22,7 +21,7 @@ export async function compareWithRunning(
   const { operation, spec, old, record, release } = deploy;
   if (!old || old.master !== record.master) return undefined;
   if ([old, record].some((each) => !userSettingsOf(each) || isAppStopped(each))) return undefined;
-  const restartsAll = findFullRestartReason(deps, deploy, input);
+  const restartsAll = findFullRestartReason(input) ?? findOlderNodesReason(deps, deploy);
   if (restartsAll !== undefined) return { restartsAll };
   const { name, project } = spec.identity;
   const secrets = await findSecretChanges(deps.vault, release, { app: name, old }, operation.signal);
@@ -52,18 +51,7 @@ export async function compareWithRunning(
   return comparisonSchema.parse(result);
 }
 
-function findFullRestartReason(
-  deps: DeployDeps,
-  { old, record, members }: PlacedDeploy,
-  input: DeployInput,
-): string | undefined {
-  const { data, update, release } = input;
-  if (input.conversions) return 'a database is converted';
-  if (update && release.hasUpdateScript) return 'update.sh runs';
-  if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
-  if (volumesToImport(input).length > 0 || newDataVolumes(input).some(({ copy }) => copy))
-    return 'data is copied into a new volume';
-  if (old?.balanced || record.balanced) return 'the app runs on several nodes';
+function findOlderNodesReason(deps: DeployDeps, { members }: PlacedDeploy): string | undefined {
   // Any node may have to undo or finish the operation.
   const older = olderNodes(deps, members);
   return older.length > 0 ? `${listNames(older)} must be upgraded first` : undefined;

@@ -16,12 +16,8 @@ import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { surveyAdditionalNodes, surveyNode } from '../../../engine/operations/survey.ts';
 import type { ActionKind, MoveEstimate } from '../../../engine/plan.ts';
-import {
-  assertDeployable,
-  type DeployPlan,
-  knownUnnamedVolumes,
-  planDeploy,
-} from '../../../engine/planner/deploy.ts';
+import { assertDeployable, type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
+import { knownUnnamedVolumes } from '../../../engine/planner/deploy-description.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -83,14 +79,45 @@ function testedImages(app: string, images: DeployInput['images']): NonNullable<D
 
 /** Completes the planner's input and returns the plan. */
 export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Promise<PlannedRelease> {
-  const { operation, spec, existing, old, others, live, release, record, survey, tenantView } = deploy;
+  const { operation, spec, old, live, release, record, survey, tenantView } = deploy;
   const { name } = spec.identity;
   const { signal } = operation;
-  const takeover = automaticFailoverOf(record);
-  // A maintained replica needs no advice about a missing slave.
-  const slave = record.protection_goal?.replica ? 'any' : record.slave;
-  const requested: DeployInput = {
+  const requested = await requestedInputOf(deps, deploy);
+  const warnings = await releaseWarnings(deps, deploy);
+  const gathered = await withRemovedVolumes(deps, requested, signal);
+  const { conversions, warnings: databaseWarnings } = await checkDatabases(deps, deploy, gathered);
+  const originalDatabases = await findOriginalDatabases(deps, deploy, gathered);
+  const checked = { ...gathered, conversions, originalDatabases };
+  const input = { ...checked, comparison: await compareWithRunning(deps, deploy, checked) };
+  // A release that cannot be deployed needs no further checks, and no consent to discard writes.
+  assertDeployable(input);
+  const earlier = await findEarlierData(deps, input, operation);
+  const isDryMove = old && deploy.oldSurvey && operation.dryRun;
+  const expected = isDryMove ? await estimateMove(deps, operation, { old, record, survey }) : undefined;
+  const writes = await guardReleaseWrites(deps, { ...deploy, input });
+  const slaveWarnings =
+    operation.dryRun && release.host && live.includes(record.slave ?? '')
+      ? await blockedSlaveWarnings(operation, { name, record, needs: release.host }, signal)
+      : [];
+  const plan = planDeploy(
+    { ...input, lastStates: earlier.lastStates, writes, checksSlave: true },
+    {
+      expected,
+      warnings,
+      lastWarnings: [...databaseWarnings, ...earlier.warnings, ...slaveWarnings],
+      redact: tenantView && ((warning) => redactWarning(warning, tenantView)),
+      review: await spec.review?.(record, release),
+    },
+  );
+  return { input, plan, update: recordUpdateFor(deploy, { ...input, record: earlier.record }, plan) };
+}
+
+/** Returns the planner's input as far as the earlier phases have found it. */
+async function requestedInputOf(deps: DeployDeps, deploy: GatheredDeploy): Promise<DeployInput> {
+  const { operation, spec, existing, others, live, release, record, survey } = deploy;
+  return {
     coordinator: deps.node,
+    requestId: operation.requestId,
     root: deps.deployRoot,
     insecure: deps.insecure,
     identity: spec.identity,
@@ -112,50 +139,34 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     live,
     images: deploy.images,
     ...(deploy.prepared && { prepared: deploy.prepared }),
-    inMaintenance: await isInMaintenance(deps.kv, name, signal),
+    inMaintenance: await isInMaintenance(deps.kv, spec.identity.name, operation.signal),
     additionalSurveys: deploy.additionalSurveys,
-    warnings: [
-      ...(existing && spec.target
-        ? await rolledBackSettingWarnings(createAppVariables(deps), existing, record, signal)
-        : []),
-      ...deploy.quotaWarnings,
-      ...deploy.claimWarnings,
-      ...deploy.architectureWarnings,
-      ...forwardedPortWarnings(deploy),
-      ...sharedDirectoryWarnings({ name, record }, others),
-      ...deploySeparationWarnings(deps, deploy),
-      ...failoverWarnings({ ...release, takeover }, slave),
-      ...majorityWarnings({ takeover }, deploy.members),
-      ...deploy.secretWarnings,
-    ],
     now: Date.now(),
   };
-  const gathered = await withRemovedVolumes(deps, requested, signal);
-  const { conversions, warnings: databaseWarnings } = await checkDatabases(deps, deploy, gathered);
-  const originalDatabases = await findOriginalDatabases(deps, deploy, gathered);
-  const checked = { ...gathered, conversions, originalDatabases, requestId: operation.requestId };
-  const input = { ...checked, comparison: await compareWithRunning(deps, deploy, checked) };
-  // A release that cannot be deployed needs no further checks, and no consent to discard writes.
-  assertDeployable(input);
-  const earlier = await findEarlierData(deps, input, operation);
-  const isDryMove = old && deploy.oldSurvey && operation.dryRun;
-  const expected = isDryMove ? await estimateMove(deps, operation, { old, record, survey }) : undefined;
-  const writes = await guardReleaseWrites(deps, { ...deploy, input });
-  const slaveWarnings =
-    operation.dryRun && release.host && live.includes(record.slave ?? '')
-      ? await blockedSlaveWarnings(operation, { name, record, needs: release.host }, signal)
-      : [];
-  const plan = planDeploy({
-    ...input,
-    lastStates: earlier.lastStates,
-    expected,
-    writes,
-    checksSlave: true,
-    lastWarnings: [...databaseWarnings, ...earlier.warnings, ...slaveWarnings],
-    redact: tenantView && ((warning) => redactWarning(warning, tenantView)),
-    review: await spec.review?.(record, release),
-  });
-  return { input, plan, update: recordUpdateFor(deploy, { ...input, record: earlier.record }, plan) };
+}
+
+/** Returns the warnings about the release's settings, and about its relation to the cluster and other apps. */
+async function releaseWarnings(deps: DeployDeps, deploy: GatheredDeploy): Promise<Problem[]> {
+  const { operation, spec, existing, others, release, record } = deploy;
+  const { name } = spec.identity;
+  const { signal } = operation;
+  const takeover = automaticFailoverOf(record);
+  // A maintained replica needs no advice about a missing replica node.
+  const slave = record.protection_goal?.replica ? 'any' : record.slave;
+  return [
+    ...(existing && spec.target
+      ? await rolledBackSettingWarnings(createAppVariables(deps), existing, record, signal)
+      : []),
+    ...deploy.quotaWarnings,
+    ...deploy.claimWarnings,
+    ...deploy.architectureWarnings,
+    ...forwardedPortWarnings(deploy),
+    ...sharedDirectoryWarnings({ name, record }, others),
+    ...deploySeparationWarnings(deps, deploy),
+    ...failoverWarnings({ ...release, takeover }, slave),
+    ...majorityWarnings({ takeover }, deploy.members),
+    ...deploy.secretWarnings,
+  ];
 }
 
 /** Describes what the engine writes in the commit, and what it checks again beforehand. */

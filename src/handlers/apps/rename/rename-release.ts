@@ -100,6 +100,7 @@ export async function planRenamedRelease(
     old,
     survey,
     nodes,
+    warnings,
     deploy: {
       coordinator: deps.node,
       root: deps.deployRoot,
@@ -119,7 +120,6 @@ export async function planRenamedRelease(
       inMaintenance: await isInMaintenance(deps.kv, from, signal),
       releases: [],
       live: nodes,
-      warnings,
       writes,
       now: Date.now(),
     },
