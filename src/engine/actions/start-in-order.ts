@@ -1,3 +1,4 @@
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { type AddressEngine, assignFixedAddresses } from '../../docker/addresses/fixed-addresses.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
@@ -56,7 +57,7 @@ export async function startInOrder(
 export function createContainerStarter(
   { compose, engine }: StartInOrderDeps,
   { folder, project, underscores }: ExistingRelease,
-  pinnedModel: unknown,
+  pinnedModel: ProjectModel | undefined,
   { signal, onLine, keepSecretFiles }: StartInOrderOptions,
 ): (containers: readonly Container[]) => Promise<void> {
   const withActions = servicesWithStartActions(pinnedModel);
