@@ -2,6 +2,7 @@ import { cp, mkdtemp, rm, utimes } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { ProjectModel } from '../../../../src/app/compose/model.ts';
 import { formatDeployDate } from '../../../../src/app/record.ts';
 import type { CliSession } from '../../../../src/cli/session.ts';
 import {
@@ -24,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-function notes(config: unknown = {}, file?: Partial<DirectoryInVolume>): Promise<string[]> {
+function notes(config?: ProjectModel, file?: Partial<DirectoryInVolume>): Promise<string[]> {
   const { signal } = new AbortController();
   async function* stream(_method: unknown, { path }: { path: string }) {
     for await (const item of readVolumePath(join(root, 'volume'), path))
@@ -75,10 +76,10 @@ it.each([
   await writeSourceTree(join(root, 'config'), { [name]: 'seed', 'other.txt': 'not in this volume' });
   await utimes(join(root, 'config', name), SEEDED, SEEDED);
   await writeSourceTree(join(root, 'volume'), { [name]: 'written by the app' });
-  expect(await notes({}, inVolume)).toEqual([]);
+  expect(await notes(undefined, inVolume)).toEqual([]);
 
   await writeSourceTree(join(root, 'config'), { [name]: 'edited' });
-  expect(await notes({}, inVolume)).toEqual([
+  expect(await notes(undefined, inVolume)).toEqual([
     expect.stringContaining(`Local changes in ./config/${name}`),
     expect.stringContaining(`covey cp ${relative('', join(root, 'config', name))} shop:web:/app/${name}`),
     ...(file.format === 'sqlite' ? [] : [expect.stringContaining('`covey restart shop web`')]),
