@@ -81,7 +81,7 @@ async function restartPeer(): Promise<void> {
 }
 
 async function removeAll(): Promise<void> {
-  for (const app of [APP, TENANT_APP, 'linked', 'linked-renamed']) await removeApp(app);
+  for (const app of [APP, TENANT_APP, 'cloned', 'cloned-renamed']) await removeApp(app);
   await must('node1', 'consul', 'kv', 'delete', '-recurse', 'covey/former-names/');
   // A user may not exist.
   for (const user of ['ui-admin', 'ui-tenant', 'guest'])
@@ -243,32 +243,32 @@ it('backs up the app, and restores a deleted file from the backup', async () => 
 
 it('creates an app from a git URL, and shows the changed code of its next deploy', async () => {
   const publish = async (text: string) => {
-    await laptop.write('linked', { 'compose.yaml': COMPOSE.replace('hello', text) });
-    return (await lab.publish(laptop.pathOf('linked'), 'linked', 'trunk')).http;
+    await laptop.write('cloned', { 'compose.yaml': COMPOSE.replace('hello', text) });
+    return (await lab.publish(laptop.pathOf('cloned'), 'cloned', 'trunk')).http;
   };
   await ui.open('new/git');
   await ui.fill('Repository URL', await publish('first'));
   await ui.click('Analyze');
-  await ui.fill('Domain', 'linked.ui.lab');
+  await ui.fill('Domain', 'cloned.ui.lab');
   await ui.waitForText('--generate DB_PASSWORD');
   await createApp(ui);
   await publish('second');
-  await ui.open('app/linked');
+  await ui.open('app/cloned');
   await ui.click('Deploy');
   await ui.submit('Deploy');
   await ui.page.waitForSelector('main > .alert[data-tone=ok]');
   await ui.page.waitForSelector('.file-patch');
   expect(await ui.textsOf('.file-patch div[data-tone=ok]')).toEqual([expect.stringContaining('second')]);
-  expect(await fetchPage('node3', 'linked.ui.lab', '/')).toBe('second');
+  expect(await fetchPage('node3', 'cloned.ui.lab', '/')).toBe('second');
 });
 
 it('renames an app', async () => {
-  await ui.open('app/linked/settings');
+  await ui.open('app/cloned/settings');
   await ui.click('Rename');
-  await ui.fill('New name', 'linked-renamed');
+  await ui.fill('New name', 'cloned-renamed');
   await ui.click('Show the plan');
   await ui.submit('Rename');
-  await eventually(() => record('linked-renamed'), Boolean, 120_000);
+  await eventually(() => record('cloned-renamed'), Boolean, 120_000);
   await ui.page.waitForSelector('main > .alert[data-tone=ok]');
   await ui.open('');
 });
@@ -342,7 +342,7 @@ it("a tenant creates an app, and no page or response contains another user's app
   }
   const received = String(await tenant.page.evaluate('received'));
   expect(received).toContain(TENANT_APP);
-  expect(received.match(/.{0,80}(greeter|linked|ui-admin).{0,80}/)).toBeNull();
+  expect(received.match(/.{0,80}(greeter|cloned|ui-admin).{0,80}/)).toBeNull();
   await tenant.open(`app/${APP}/variables`);
   await tenant.waitForText('This app does not exist');
   expect(tenant.errors).toEqual([]);
