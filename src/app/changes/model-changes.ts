@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { hasKeyTrait } from '../compose/keys.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { subpathOf } from '../settings/data/mount-paths.ts';
 
@@ -15,9 +16,6 @@ export interface MountedPath {
   path: string;
   writable: boolean;
 }
-
-/** These keys only affect how the image is obtained, or whether the service runs at all. */
-const IGNORED_KEYS = ['build', 'pull_policy', 'profiles', 'develop', 'attach'];
 
 /** The key with the digests of a service's stored env files and secrets. See `withValueFileNames`. */
 const VALUE_FILES_KEY = 'x-covey-files';
@@ -99,7 +97,7 @@ function definitionOf({ model, dir }: ReleaseModel, name: string): Record<string
   const service = model.services[name] ?? {};
   const relative = (path: unknown) => pathInRelease(path, dir) ?? path;
   const isRelevant = (key: string) =>
-    key === VALUE_FILES_KEY || !(key.startsWith('x-') || IGNORED_KEYS.includes(key));
+    key === VALUE_FILES_KEY || !(key.startsWith('x-') || hasKeyTrait('services.*', key, 'no-restart'));
   const volumes = (service.volumes ?? []).map((mount) => {
     if (mount.type === 'bind') return { ...mount, source: relative(mount.source) };
     // Labels set the schedules of a volume, and Docker never changes an existing one.

@@ -4,18 +4,15 @@ import {
   allowOneOf,
   allRules,
   eachItemRule,
-  forbid,
   formatSettingValue,
   mappingRule,
   type PolicyFault,
   type PolicyRule,
   ruleForKeys,
   stringRule,
+  tenantRulesAt,
 } from './rule.ts';
 import { extraHostsRule, isInsideRelease, labelsRule, ulimitsRule } from './service-rules.ts';
-
-const BUILD_HINT =
-  'Remove it. A build can use only the repository and the files that its Dockerfile downloads.';
 
 /** Requires a directory or file in the repository. */
 const inside = (instead: string): PolicyRule =>
@@ -94,46 +91,44 @@ const contextNames: PolicyRule = (value, path) =>
       needle: name,
     }));
 
-const rules = mappingRule({
-  ...ruleForKeys('no_cache platforms pull', allowAny),
-  provenance: allowOneOf(['true', 'false', 'mode=min', 'mode=max']),
-  // Any other value could name a scanner image, which can read the build.
-  sbom: allowOneOf(['true', 'false']),
-  shm_size: allowAny,
-  target: allowAny,
-  labels: labelsRule,
-  ulimits: ulimitsRule,
-  extra_hosts: extraHostsRule,
-  args: (value, path) =>
-    Object.keys(value ?? {})
-      .filter((name) => name.startsWith('BUILDKIT_'))
-      .map((name) => ({
-        path: [...path, name],
-        what: 'this argument is reserved for covey',
-        instead: 'Remove it.',
-        needle: name,
-      })),
-  dockerfile_inline: stringRule(dockerfileFault),
-  context: inside('Use a directory in the repository. Add code from other repositories as a submodule.'),
-  dockerfile: allowAny, // `buildRule` checks its full path
-  additional_contexts: allRules(contextNames, eachItemRule(context)),
-  network: allowOneOf(['none', 'default'], 'Remove it. A build can reach the internet, but not the node.'),
-  secrets: eachItemRule(
-    mappingRule({
-      ...ruleForKeys('target uid gid mode', allowAny),
-      // For a secret without a file, buildx would read the node's file with the secret's name.
-      source: stringRule((name, { fileSecrets }) =>
-        fileSecrets.includes(name)
-          ? undefined
-          : {
-              what: `secret ${name} is not a file in the repository`,
-              instead: 'Declare the secret with `file`.',
-            },
-      ),
-    }),
-  ),
-  ...ruleForKeys('cache_from cache_to entitlements isolation privileged ssh tags', forbid(BUILD_HINT)),
-});
+const rules = mappingRule(
+  tenantRulesAt('services.*.build', {
+    provenance: allowOneOf(['true', 'false', 'mode=min', 'mode=max']),
+    // Any other value could name a scanner image, which can read the build.
+    sbom: allowOneOf(['true', 'false']),
+    labels: labelsRule,
+    ulimits: ulimitsRule,
+    extra_hosts: extraHostsRule,
+    args: (value, path) =>
+      Object.keys(value ?? {})
+        .filter((name) => name.startsWith('BUILDKIT_'))
+        .map((name) => ({
+          path: [...path, name],
+          what: 'this argument is reserved for covey',
+          instead: 'Remove it.',
+          needle: name,
+        })),
+    dockerfile_inline: stringRule(dockerfileFault),
+    context: inside('Use a directory in the repository. Add code from other repositories as a submodule.'),
+    dockerfile: allowAny, // `buildRule` checks its full path
+    additional_contexts: allRules(contextNames, eachItemRule(context)),
+    network: allowOneOf(['none', 'default'], 'Remove it. A build can reach the internet, but not the node.'),
+    secrets: eachItemRule(
+      mappingRule({
+        ...ruleForKeys('target uid gid mode', allowAny),
+        // For a secret without a file, buildx would read the node's file with the secret's name.
+        source: stringRule((name, { fileSecrets }) =>
+          fileSecrets.includes(name)
+            ? undefined
+            : {
+                what: `secret ${name} is not a file in the repository`,
+                instead: 'Declare the secret with `file`.',
+              },
+        ),
+      }),
+    ),
+  }),
+);
 
 export const buildRule: PolicyRule = (value, path, scope) => {
   const [context, ...files] = filesOfBuild(value).slice(0, 4);

@@ -1,4 +1,6 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import type { CheckedKey } from '../compose/keys.ts';
+import { IN_REPOSITORY, type KeyPath, keyUsesAt } from '../compose/keys.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { serviceReplicas } from '../definition/compose.ts';
 import { APPLIED_SETTINGS_KEYS } from '../settings/apply.ts';
@@ -18,17 +20,23 @@ import {
   type PolicyRule,
   type PolicyRules,
   type PolicyScope,
-  ruleForKeys,
+  tenantRulesAt,
 } from './rule.ts';
 import { scheduleRule } from './schedule-rule.ts';
-import { labelsRule, tenantServiceRules } from './service-rules.ts';
+import { labelsRule, serviceChecks } from './service-rules.ts';
 import { routeFaults } from './sites.ts';
 import type { PolicyViolation } from './violation.ts';
 import { type YamlNode, yamlContains, yamlPairsOf } from './yaml-nodes.ts';
 
 const NAME_HINT = 'Remove `name`, so that compose generates one.';
 
-const service = mappingRule({ ...tenantServiceRules, build: buildRule });
+/** The allowlist of service keys. */
+export const tenantServiceRules: PolicyRules = tenantRulesAt('services.*', {
+  ...serviceChecks,
+  build: buildRule,
+});
+
+const service = mappingRule(tenantServiceRules);
 
 const services: PolicyRule = (value, path, scope) =>
   Object.entries((value ?? {}) as Record<string, Record<string, unknown>>).flatMap(([name, declared]) => {
@@ -52,70 +60,59 @@ const network: PolicyRule = (value, path, scope) => {
   // In a tenant's release, the tenant's own network replaces the cluster network.
   if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
   const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
-  return mappingRule({
-    attachable: allowAny,
-    enable_ipv4: allowAny,
-    enable_ipv6: allowAny,
-    internal: allowAny,
-    labels: labelsRule,
-    name: external ? allowAny : projectNameRule(NAME_HINT),
-    external: forbid(
-      instead,
-      `network ${formatSettingValue(name ?? path.at(-1))} does not belong to this app`,
-    ),
-    driver: allowOneOf(['bridge', 'default']),
-    driver_opts: forbid('Remove it.'),
-    ipam: forbid('Remove it. Docker assigns free addresses.'),
-  })(value, path, scope);
+  return mappingRule(
+    tenantRulesAt('networks.*', {
+      labels: labelsRule,
+      name: external ? allowAny : projectNameRule(NAME_HINT),
+      external: forbid(
+        instead,
+        `network ${formatSettingValue(name ?? path.at(-1))} does not belong to this app`,
+      ),
+      driver: allowOneOf(['bridge', 'default']),
+    }),
+  )(value, path, scope);
 };
 
 const volume: PolicyRule = (value, path, scope) => {
   const { driver = 'local', external } = (value ?? {}) as Record<string, unknown>;
-  return mappingRule({
-    labels: allRules(labelsRule, scheduleRule),
-    name: external ? allowAny : projectNameRule(NAME_HINT),
-    external: forbid('Remove it. An app can use only its own volumes.'),
-    driver: allowOneOf(['local', scope.driver]),
-    driver_opts:
-      driver === scope.driver
-        ? mappingRule({ copyonwrite: allowAny })
-        : forbid('Remove it. A volume must be a directory that Docker creates.'),
-  })(value, path, scope);
+  return mappingRule(
+    tenantRulesAt('volumes.*', {
+      labels: allRules(labelsRule, scheduleRule),
+      name: external ? allowAny : projectNameRule(NAME_HINT),
+      driver: allowOneOf(['local', scope.driver]),
+      driver_opts:
+        driver === scope.driver
+          ? mappingRule({ copyonwrite: allowAny })
+          : forbid('Remove it. A volume must be a directory that Docker creates.'),
+    }),
+  )(value, path, scope);
 };
-
-const IN_REPOSITORY = forbid('Use `file` with a file in the repository.');
 
 /**
  * Compose would read the variable from its own environment on the node. With settings, covey fills
  * in the app's variable instead, and a missing one stops the deploy.
  */
 const fromVariable: PolicyRule = (value, path, scope) =>
-  scope.isAdapted ? [] : IN_REPOSITORY(value, path, scope);
+  scope.isAdapted ? [] : forbid(IN_REPOSITORY.deny)(value, path, scope);
 
-const file = {
-  name: allowAny,
-  content: allowAny,
-  labels: labelsRule,
-  file: inRepositoryRule,
-  environment: fromVariable,
-  ...ruleForKeys('driver driver_opts external template_driver', IN_REPOSITORY),
-};
+const fileChecks = { labels: labelsRule, file: inRepositoryRule, environment: fromVariable } satisfies Record<
+  CheckedKey<'secrets.*' | 'configs.*', 'tenant'>,
+  PolicyRule
+>;
 
-const topRules: PolicyRules = {
-  name: allowAny,
+const topRules = tenantRulesAt('', {
   services,
   networks: eachItemRule(network),
   volumes: eachItemRule(volume),
-  configs: eachItemRule(mappingRule(file)),
-  // External secrets are safe, because covey stores them separately for each app.
-  secrets: eachItemRule(mappingRule({ ...file, external: allowAny })),
-};
+  configs: eachItemRule(mappingRule(tenantRulesAt('configs.*', fileChecks))),
+  secrets: eachItemRule(mappingRule(tenantRulesAt('secrets.*', fileChecks))),
+});
+
+const listedKeysAt = (path: KeyPath): Set<string> =>
+  new Set(keyUsesAt(path).flatMap(([key, { tenant = 'unlisted' }]) => (tenant === 'unlisted' ? [] : [key])));
 
 /** The keys that a compose file may have before compose reads it. Others have unknown effects. */
-export const tenantComposeKeys = {
-  top: new Set([...Object.keys(topRules), 'include', 'version']),
-  service: new Set([...Object.keys(tenantServiceRules), 'build']),
-};
+export const tenantComposeKeys = { top: listedKeysAt(''), service: listedKeysAt('services.*') };
 
 /** The limit exists because the line of each violation is searched for separately. */
 const MAX_REPORTED_VIOLATIONS = 100;

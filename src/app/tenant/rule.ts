@@ -1,5 +1,6 @@
 import type { TenantLimits } from '../../access/people.ts';
 import { unlessInvalid } from '../../lib/errors.ts';
+import { type CheckedKey, keyUsesAt, type PathWith } from '../compose/keys.ts';
 
 /** The facts about the release and its tenant that rules can use. */
 export interface PolicyScope {
@@ -115,7 +116,8 @@ export const mappingRule =
     });
   };
 
-const unknownKeyRule: PolicyRule = (value, path) =>
+/** Denies a key that is not on the allowlist. */
+export const unknownKeyRule: PolicyRule = (value, path) =>
   value === null
     ? []
     : [
@@ -125,6 +127,23 @@ const unknownKeyRule: PolicyRule = (value, path) =>
           instead: 'Remove it, or contact a cluster admin if your app needs it.',
         },
       ];
+
+/**
+ * Returns the allowlist for a mapping, from the column `tenant` of the table of Compose keys. Any other
+ * key is forbidden, including those of a newer compose.
+ */
+export function tenantRulesAt<P extends PathWith<'tenant'>>(
+  path: P,
+  checks: Record<CheckedKey<P, 'tenant'>, PolicyRule>,
+): PolicyRules {
+  const checksByKey: PolicyRules = checks;
+  const rules = keyUsesAt(path).flatMap(([key, { tenant }]): [string, PolicyRule][] => {
+    if (tenant === 'allow') return [[key, allowAny]];
+    if (tenant === 'check') return [[key, checksByKey[key] ?? unknownKeyRule]];
+    return typeof tenant === 'object' ? [[key, forbid(tenant.deny)]] : [];
+  });
+  return Object.fromEntries(rules);
+}
 
 /** Applies all of the rules. */
 export const allRules =

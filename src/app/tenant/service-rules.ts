@@ -1,3 +1,5 @@
+import type { CheckedKey } from '../compose/keys.ts';
+import { ISOLATED, NO_PRIVILEGES } from '../compose/keys.ts';
 import { isPortAllowed, portRangeHint } from './hosts.ts';
 import { aliasRule, imageRule } from './names.ts';
 import {
@@ -14,12 +16,9 @@ import {
   type PolicyScope,
   ruleForKeys,
   stringRule,
+  tenantRulesAt,
+  unknownKeyRule,
 } from './rule.ts';
-
-const PRIVILEGES_HINT =
-  'Remove it. The default privileges are enough for most programs. Contact a cluster admin if your app needs more.';
-const ISOLATION_HINT = 'Remove it. A container can access only its own processes and files.';
-const LIMITS_HINT = 'Remove it, and set `cpus` and `mem_limit` instead.';
 
 /** Whether a path is in the release directory, without a symbolic link that leads out of it. */
 export function isInsideRelease(
@@ -82,7 +81,7 @@ const namespaceRule = (...more: string[]): PolicyRule =>
     if (more.includes(value)) return undefined;
     const [, name] = /^service:(.+)$/.exec(value) ?? [];
     if (name !== undefined && services.includes(name)) return undefined;
-    return { what: `${value} is not allowed for tenants`, instead: ISOLATION_HINT };
+    return { what: `${value} is not allowed for tenants`, instead: ISOLATED.deny };
   });
 
 export const ulimitsRule: PolicyRule = mappingRule(
@@ -110,43 +109,42 @@ export const extraHostsRule: PolicyRule = eachItemRule(
 
 const READ_ONLY_HINT = 'Mount a file or directory of the repository with `:ro`, and use a volume for data.';
 
+/** Allows a mount with only the options of its type. */
+const mountWith = (options: Partial<Record<'bind' | 'tmpfs' | 'volume', PolicyRule>>): PolicyRule =>
+  mappingRule(
+    tenantRulesAt('services.*.volumes.*', {
+      bind: unknownKeyRule,
+      tmpfs: unknownKeyRule,
+      volume: unknownKeyRule,
+      ...options,
+    }),
+  );
+
+const bindOptions = (createHostPath: PolicyRule): PolicyRule =>
+  mappingRule(tenantRulesAt('services.*.volumes.*.bind', { create_host_path: createHostPath }));
+
+const bindMount = mountWith({ bind: bindOptions(allowAny) });
+const tmpfsMount = mountWith({ tmpfs: mappingRule({ size: allowAny, mode: allowAny }) });
+const volumeMount = mountWith({
+  volume: mappingRule(tenantRulesAt('services.*.volumes.*.volume', {})),
+  // Compose prints `:z` and `:Z` as an option of bind mounts.
+  bind: bindOptions(unknownKeyRule),
+});
+
 const mount: PolicyRule = (value, path, scope) => {
   const { type, source, target, read_only: readOnly } = value as Record<string, unknown>;
   const fault = (what: string, instead = READ_ONLY_HINT): PolicyFault[] => [
     { path, what, instead, needle: `${target}` },
   ];
-  if (type === 'volume')
-    return mappingRule({
-      ...MOUNT,
-      volume: mappingRule({ nocopy: allowAny, subpath: allowAny }),
-      // Compose prints `:z` and `:Z` as an option of bind mounts.
-      bind: mappingRule({ selinux: allowAny }),
-    })(value, path, scope);
-  if (type === 'tmpfs')
-    return mappingRule({ ...MOUNT, tmpfs: mappingRule({ size: allowAny, mode: allowAny }) })(
-      value,
-      path,
-      scope,
-    );
+  if (type === 'volume') return volumeMount(value, path, scope);
+  if (type === 'tmpfs') return tmpfsMount(value, path, scope);
   if (type !== 'bind') return fault(`a mount of type ${formatSettingValue(type)} is not allowed for tenants`);
   if (typeof source !== 'string' || !isInsideRelease(source, scope))
     return fault(`the host path ${formatSettingValue(source)} is not allowed for tenants`);
   // Otherwise a container could change the files from which covey, as root, starts its release.
   if (readOnly !== true)
     return fault(`the mount at ${formatSettingValue(target)} gives write access to the release directory`);
-  return mappingRule({ ...MOUNT, bind: mappingRule({ create_host_path: allowAny, selinux: allowAny }) })(
-    value,
-    path,
-    scope,
-  );
-};
-
-const MOUNT = {
-  type: allowAny,
-  source: allowAny,
-  target: allowAny,
-  read_only: allowAny,
-  consistency: allowAny,
+  return bindMount(value, path, scope);
 };
 
 const tmpfs: PolicyRule = eachItemRule(
@@ -185,15 +183,10 @@ const port: PolicyRule = (value, path, { limits, isAdapted }) => {
 };
 
 const network: PolicyRule = (value, path, scope) => {
-  // Fixed addresses are forbidden: on a shared network, one could be another container's.
   // In an app with settings, each `container_name` is an alias on networks that Caddy does not join.
   const isPrivate = scope.isAdapted && !scope.proxiedNetworks?.includes(path.at(-1) ?? '');
-  const allowed = {
-    aliases: isPrivate ? allowAny : eachItemRule(aliasRule),
-    priority: allowAny,
-    gw_priority: allowAny,
-  };
-  return mappingRule(allowed)(value, path, scope);
+  const aliases = isPrivate ? allowAny : eachItemRule(aliasRule);
+  return mappingRule(tenantRulesAt('services.*.networks.*', { aliases }))(value, path, scope);
 };
 
 const logging: PolicyRule = allRules(
@@ -215,16 +208,6 @@ const logging: PolicyRule = allRules(
   },
 );
 
-const hook = eachItemRule(
-  mappingRule({
-    command: allowAny,
-    user: allowAny,
-    working_dir: allowAny,
-    environment: allowAny,
-    privileged: forbid(PRIVILEGES_HINT),
-  }),
-);
-
 /** More processes or threads than any service needs. A service may set a lower limit. */
 const MAX_PIDS = 4096;
 
@@ -244,25 +227,21 @@ const aboveZero: PolicyRule = stringRule((value) =>
 
 const amounts = { cpus: aboveZero, memory: aboveZero, pids: upTo(MAX_PIDS) };
 
-const deploy = mappingRule({
-  mode: allowOneOf(['replicated']),
-  replicas: allowAny,
-  endpoint_mode: allowAny,
-  labels: labelsRule,
-  placement: allowAny,
-  restart_policy: allowAny,
-  update_config: allowAny,
-  rollback_config: allowAny,
-  resources: mappingRule({
-    limits: mappingRule({ ...amounts, devices: forbid(PRIVILEGES_HINT) }),
-    reservations: mappingRule({
-      cpus: allowAny,
-      memory: allowAny,
-      devices: forbid(PRIVILEGES_HINT),
-      generic_resources: forbid(PRIVILEGES_HINT),
+const deploy = mappingRule(
+  tenantRulesAt('services.*.deploy', {
+    mode: allowOneOf(['replicated']),
+    labels: labelsRule,
+    resources: mappingRule({
+      limits: mappingRule({ ...amounts, devices: forbid(NO_PRIVILEGES.deny) }),
+      reservations: mappingRule({
+        cpus: allowAny,
+        memory: allowAny,
+        devices: forbid(NO_PRIVILEGES.deny),
+        generic_resources: forbid(NO_PRIVILEGES.deny),
+      }),
     }),
   }),
-});
+);
 
 const sysctls: PolicyRule = mappingRule({
   ...ruleForKeys(
@@ -277,36 +256,15 @@ const sysctls: PolicyRule = mappingRule({
 
 const file = eachItemRule(mappingRule(ruleForKeys('source target uid gid mode', allowAny)));
 
-/**
- * The allowlist of service keys. Any other key is forbidden, including those of a newer compose.
- */
-export const tenantServiceRules = {
-  ...ruleForKeys('attach cap_drop command depends_on develop entrypoint', allowAny),
-  // See `routeFaults`.
-  environment: allowAny,
-  expose: allowAny,
-  healthcheck: allowAny,
-  init: allowAny,
-  platform: allowAny,
-  profiles: allowAny,
-  ...ruleForKeys('read_only restart scale stdin_open tty user working_dir', allowAny),
-  stop_grace_period: allowAny,
-  stop_signal: allowAny,
-  mem_reservation: allowAny,
+/** The rules for the service keys that the table marks with `check`, except `build`. */
+export const serviceChecks = {
   configs: file,
   secrets: file,
-  // Compose has already read these files when it prints a service. See `scanComposeFiles`.
-  env_file: allowAny,
-  label_file: allowAny,
-  extends: allowAny,
   image: imageRule,
-  container_name: forbid('Remove it. Services reach each other by their service names.'),
   hostname: aliasRule,
-  domainname: forbid('Remove it.'),
   labels: allRules(labelsRule, nodes),
   networks: eachItemRule(network),
   links: eachItemRule(stringRule((link, scope) => linkFault(link, scope))),
-  external_links: forbid('Remove it. Only services of the same app can reach each other by name.'),
   extra_hosts: extraHostsRule,
   ports: eachItemRule(port),
   volumes: eachItemRule(mount),
@@ -324,16 +282,15 @@ export const tenantServiceRules = {
   cpus: aboveZero,
   mem_limit: aboveZero,
   pids_limit: upTo(MAX_PIDS),
-  shm_size: allowAny, // counts toward the container's memory limit
   ulimits: ulimitsRule,
   sysctls,
-  post_start: hook,
-  pre_stop: hook,
+  post_start: eachItemRule(mappingRule(tenantRulesAt('services.*.post_start.*', {}))),
+  pre_stop: eachItemRule(mappingRule(tenantRulesAt('services.*.pre_stop.*', {}))),
   network_mode: namespaceRule('none'),
   ipc: namespaceRule('none', 'private', 'shareable'),
   pid: namespaceRule(),
-  cgroup: allowOneOf(['private'], ISOLATION_HINT),
-  security_opt: eachItemRule(allowOneOf(['no-new-privileges:true', 'no-new-privileges'], PRIVILEGES_HINT)),
+  cgroup: allowOneOf(['private'], ISOLATED.deny),
+  security_opt: eachItemRule(allowOneOf(['no-new-privileges:true', 'no-new-privileges'], NO_PRIVILEGES.deny)),
   group_add: eachItemRule(
     stringRule((group) =>
       /^\d+$/.test(group)
@@ -348,20 +305,7 @@ export const tenantServiceRules = {
     value === 'never' || value === 'build'
       ? [{ path, what: `${value} could use another app's image on the node`, instead: 'Remove it.' }]
       : allowAny(value, path, scope),
-  ...ruleForKeys(
-    'cap_add credential_spec device_cgroup_rules devices gpus privileged runtime',
-    forbid(PRIVILEGES_HINT),
-  ),
-  ...ruleForKeys('use_api_socket annotations provider models storage_opt isolation', forbid(PRIVILEGES_HINT)),
-  ...ruleForKeys('cgroup_parent userns_mode uts', forbid(ISOLATION_HINT)),
-  ...ruleForKeys(
-    'blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period',
-    forbid(LIMITS_HINT),
-  ),
-  ...ruleForKeys('cpu_rt_runtime cpu_shares cpuset mem_swappiness memswap_limit', forbid(LIMITS_HINT)),
-  ...ruleForKeys('oom_kill_disable oom_score_adj', forbid(LIMITS_HINT)),
-  ...ruleForKeys('dns dns_opt dns_search mac_address', forbid('Remove it.')),
-} satisfies Record<string, PolicyRule>;
+} satisfies Record<Exclude<CheckedKey<'services.*', 'tenant'>, 'build'>, PolicyRule>;
 
 function linkFault(link: string, scope: PolicyScope) {
   const [service = '', alias = service] = link.split(':');

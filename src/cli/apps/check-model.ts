@@ -1,6 +1,7 @@
 import { join } from 'node:path';
+import { NODE_COMPOSE } from '../../app/compose/keys.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
-import { isHonouredKey, NODE_COMPOSE } from '../../app/definition/compose-keys.ts';
+import { isHonouredKey } from '../../app/definition/compose-keys.ts';
 import type { ReleaseSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
 import { loadToolEnvironment } from '../../config/cli-environment.ts';

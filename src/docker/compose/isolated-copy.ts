@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { hasKeyTrait } from '../../app/compose/keys.ts';
 import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 import { allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
@@ -24,8 +25,8 @@ import type { SecretFile } from './secret-files.ts';
  */
 export const COPY_PROJECT = 'covey-proof';
 
-/** A temporary copy is never built or stopped, and its labels could make other programs act on it. */
-const UNUSED_KEYS = /^(build|develop|extends|label_file|labels|networks|pre_stop|scale|deploy|x-.*)$/;
+const isUnusedKey = (key: string): boolean =>
+  key.startsWith('x-') || hasKeyTrait('services.*', key, 'not-temporary');
 
 /** The paths that the copy uses instead of the app's own. */
 export interface CopyPaths {
@@ -166,7 +167,7 @@ function toTemporaryService(
   const limits = deploy?.resources?.limits;
   const id = image && retainedImageId(image);
   return {
-    ...Object.fromEntries(Object.entries(isolated).filter(([key]) => !UNUSED_KEYS.test(key))),
+    ...Object.fromEntries(Object.entries(isolated).filter(([key]) => !isUnusedKey(key))),
     ...(id && { image: retainedImageName(COPY_PROJECT, id) }),
     ...(labels?.[IMAGE_LABEL] && { labels: { [IMAGE_LABEL]: labels[IMAGE_LABEL] } }),
     ...(!mode && {

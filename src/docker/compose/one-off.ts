@@ -1,3 +1,4 @@
+import { hasKeyTrait, type KeyPath } from '../../app/compose/keys.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { unescapeDollars } from './model.ts';
@@ -9,16 +10,6 @@ import { secretTargetOf } from './secret-files.ts';
  * real terminal. So it only creates a template, whose start fails because this path cannot exist.
  */
 const IMPOSSIBLE_ENTRYPOINT = '/dev/null/covey-template';
-
-/**
- * These keys would make the container receive the service's traffic, collide with the service's own
- * container, or run its hooks. Docker's DNS also resolves a `hostname`.
- */
-const OMITTED_KEYS = ['ports', 'container_name', 'hostname', 'mac_address', 'post_start', 'pre_stop'];
-const OMITTED_NETWORK_KEYS = ['aliases', 'ipv4_address', 'ipv6_address', 'link_local_ips', 'mac_address'];
-
-/** These keys would make Compose get an image, or look for services that it does not start. */
-const REPLACED_KEYS = ['build', 'depends_on'];
 
 export interface OneOffContainer {
   service: string;
@@ -41,8 +32,8 @@ export interface OneOffTemplate {
   copiedFiles: readonly string[];
 }
 
-const without = (object: object, keys: readonly string[]) =>
-  Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key)));
+const withOneOffKeys = (path: KeyPath, mapping: object): object =>
+  Object.fromEntries(Object.entries(mapping).filter(([key]) => !hasKeyTrait(path, key, 'not-one-off')));
 
 /**
  * Returns the model and the arguments with which Compose creates the template of a one-off
@@ -58,10 +49,10 @@ export function planOneOffTemplate(
   const { entrypoint, networks, configs, secrets } = declared;
   const attachments = Object.entries(networks ?? {}).map(([network, attachment]) => [
     network,
-    attachment && without(attachment, OMITTED_NETWORK_KEYS),
+    attachment && withOneOffKeys('services.*.networks.*', attachment),
   ]);
   const oneOff = {
-    ...without(declared, [...OMITTED_KEYS, ...REPLACED_KEYS]),
+    ...withOneOffKeys('services.*', declared),
     image,
     pull_policy: 'never',
     ...(networks && { networks: Object.fromEntries(attachments) }),

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import type { CheckedKey } from '../../app/compose/keys.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
 import { hostSitePortsOf, ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
@@ -13,12 +14,11 @@ import { withOneInternalNetwork } from '../preview/offline.ts';
 import {
   allowKey,
   allowList,
+  copyRulesAt,
   forEachValue,
-  forKeys,
   type KeyRule,
   omitKey,
   omitWithWarning,
-  rejectKey,
 } from '../preview/rules.ts';
 import { isolatedServiceRule, sourceFileRule } from '../preview/service-rules.ts';
 
@@ -77,23 +77,23 @@ export function toPreviewModel(
   const replaceHosts = hostReplacer(hosts);
   const rename: KeyRule = (value) => mapModelStrings(value, replaceHosts);
   const paths = { dir, written: writtenPaths(declared) };
-  const file = allowList({
-    ...forKeys('name external environment labels', allowKey),
-    ...forKeys('driver driver_opts template_driver', rejectKey('may fetch live data')),
-    content: rename,
-    file: sourceFileRule(paths),
-  });
-  const rule = allowList({
-    ...forKeys('name version', allowKey),
-    ...forKeys('configs secrets', forEachValue(file)),
+  const fileChecks = { file: sourceFileRule(paths) };
+  const checks: Record<CheckedKey<'', 'copy'>, KeyRule> = {
     services: forEachValue(isolatedServiceRule(paths, rename)),
-    networks: forEachValue(networkRule),
-    volumes: forEachValue(volumeRule),
+    networks: forEachValue(allowList(copyRulesAt('networks.*', {}, rename))),
+    volumes: forEachValue(allowList(copyRulesAt('volumes.*', { driver_opts: volumeOptions }, rename))),
+    secrets: forEachValue(allowList(copyRulesAt('secrets.*', fileChecks, rename))),
+    configs: forEachValue(allowList(copyRulesAt('configs.*', fileChecks, rename))),
+  };
+  const rule = allowList({
+    ...copyRulesAt('', checks, rename),
     [ROUTES_KEY]: forEachValue(
       allowList({
         CADDYFILE: rename,
-        ...forKeys('HAPROXY hostPorts', omitKey),
-        ...forKeys('ignored alias', allowKey),
+        HAPROXY: omitKey,
+        hostPorts: omitKey,
+        ignored: allowKey,
+        alias: allowKey,
       }),
     ),
     [SUMMARY_KEY]: () => previewSummary(summaryOf(declared), replaceHosts),
@@ -157,24 +157,12 @@ function previewSummary(
   );
 }
 
-/** Every network becomes a plain bridge. Other drivers and options can join an existing network. */
-const networkRule = allowList({
-  ...forKeys('attachable enable_ipv4 enable_ipv6 internal labels', allowKey),
-  ...forKeys('name external ipam driver driver_opts', omitKey),
-});
-
 /** Options can name the storage behind a volume: a directory, an NFS export, a bucket. */
 const volumeOptions: KeyRule = (value, context) => {
   const options = z.record(z.string(), z.unknown()).parse(value ?? {});
   const isOwn = options.type === 'tmpfs' || Object.keys(options).every((key) => key === 'copyonwrite');
   return isOwn ? value : omitWithWarning('it gets an empty volume of its own')(value, context);
 };
-
-const volumeRule = allowList({
-  ...forKeys('driver labels', allowKey),
-  ...forKeys('name external', omitKey),
-  driver_opts: volumeOptions,
-});
 
 /** Host paths that the live app writes to, by a bind mount or by a volume's `device`. */
 function writtenPaths({ services, volumes }: ProjectModel): string[] {

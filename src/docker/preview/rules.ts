@@ -1,3 +1,4 @@
+import { type CheckedKey, keyUsesAt, type PathWith } from '../../app/compose/keys.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
@@ -25,10 +26,6 @@ export type KeyRules = Readonly<Record<string, KeyRule>>;
 const isUnset = (value: unknown): boolean =>
   !value || (typeof value === 'object' && Object.keys(value).length === 0);
 
-/** Assigns one rule to several space-separated keys. */
-export const forKeys = (keys: string, rule: KeyRule): KeyRules =>
-  Object.fromEntries(keys.split(' ').map((key) => [key, rule]));
-
 export const allowKey: KeyRule = (value) => value;
 
 export const omitKey: KeyRule = () => undefined;
@@ -45,13 +42,37 @@ export const byUse =
   (value, context) =>
     rules[context.use](value, context);
 
-export const rejectKey = (reason: string): KeyRule =>
+const rejectKey = (reason: string): KeyRule =>
   byUse({
     preview: (value, { path, refusals }) => {
       if (!isUnset(value)) refusals.push(`\`${path}\` ${reason}`);
     },
     copy: omitWithWarning(`it ${reason}`),
   });
+
+const unlistedKey = rejectKey('is not on the list of keys that a preview may use');
+
+/** A copy runs next to live apps, on a node that may have other hardware than the master. */
+export const nodeResource = byUse({ preview: allowKey, copy: omitWithWarning('it depends on the node') });
+
+/**
+ * Returns the rules for a mapping, from the column `copy` of the table of Compose keys.
+ * @param rename replaces the live app's domains in all strings of a value
+ */
+export function copyRulesAt<P extends PathWith<'copy'>>(
+  path: P,
+  checks: Record<CheckedKey<P, 'copy'>, KeyRule>,
+  rename: KeyRule,
+): KeyRules {
+  const checksByKey: KeyRules = checks;
+  const named = { keep: allowKey, rename, node: nodeResource, omit: omitKey, unlisted: unlistedKey };
+  const rules = keyUsesAt(path).map(([key, { copy = 'unlisted' }]): [string, KeyRule] => {
+    if (copy === 'check') return [key, checksByKey[key] ?? unlistedKey];
+    if (typeof copy === 'string') return [key, named[copy]];
+    return [key, 'omit' in copy ? omitWithWarning(copy.omit) : rejectKey(copy.reject)];
+  });
+  return Object.fromEntries(rules);
+}
 
 /** Allows a string, or the strings of a list, that pass the test. The others are rejected. */
 export const allowIf =
@@ -84,7 +105,7 @@ export const allowList =
   (value, context) =>
     mapEntries(value, context, (key) => {
       if (Object.hasOwn(rules, key)) return rules[key] ?? omitKey;
-      return key.startsWith('x-') ? allowKey : rejectKey('is not on the list of keys that a preview may use');
+      return key.startsWith('x-') ? allowKey : unlistedKey;
     });
 
 function mapEntries(value: unknown, context: RuleContext, ruleFor: (key: string) => KeyRule): unknown {

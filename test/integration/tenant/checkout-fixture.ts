@@ -65,7 +65,7 @@ const MARK = '# <-';
 export async function expectRejected(files: Files, message: RegExp, options: CheckAsOptions = {}) {
   await addFiles(files);
   const compose = createCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
-  const reading = openCheckout(dir, () => compose.config(dir, 'own', { allProfiles: true }));
+  const reading = { ...openCheckout(dir), config: () => compose.config(dir, 'own', { allProfiles: true }) };
   const input = {
     limits: limitsFromCheckOptions(options),
     project: 'own',

@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import { COMPOSE_FILES } from '../../../lib/input-rules.ts';
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
+import { templateUseOf } from '../../compose/keys.ts';
 import { isDockerSocket } from '../../definition/advice.ts';
 import { isTimeZoneFile } from '../../settings/data/classify.ts';
 import { isUnsetValue } from '../../tenant/rule.ts';
@@ -12,32 +13,11 @@ import { quoteTemplateText, templateError, textOfFile } from '../template.ts';
 import { fingerprintOf, formatExactValue } from './exact-value.ts';
 import { accessToOtherApps } from './other-apps.ts';
 import { type AccessModel, isRemoteContext, type ReviewedModel } from './project-model.ts';
-import { isKnownServiceKey, violatesTenantRule } from './tenant-rules.ts';
-
-/** The keys that weaken a container's isolation, unless a tenant could use the same value. */
-const PRIVILEGE_KEYS =
-  `privileged cap_add devices device_cgroup_rules gpus runtime security_opt use_api_socket
-  provider models annotations credential_spec isolation cgroup cgroup_parent userns_mode uts pid ipc
-  network_mode volumes_from external_links post_start pre_stop`.split(/\s+/);
+import { violatesTenantRule } from './tenant-rules.ts';
 
 /** Every container has these capabilities. Templates add them again after `cap_drop: ALL`. */
 const DEFAULT_CAPABILITY =
   /^(CAP_)?(CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|SET[UG]ID|SETP?CAP|SETFCAP|NET_BIND_SERVICE|NET_RAW|SYS_CHROOT|MKNOD|AUDIT_WRITE)$/;
-
-const HARMLESS_BUILD_KEYS = [
-  'context',
-  'dockerfile',
-  'dockerfile_inline',
-  'args',
-  'target',
-  'labels',
-  'pull',
-  'no_cache',
-  'platforms',
-  'shm_size',
-  'secrets',
-];
-const TOP_KEYS = ['version', 'name', 'services', 'volumes', 'networks', 'configs', 'secrets'];
 
 /** The files that make a node run a command or a request outside the containers. */
 export const NODE_SCRIPTS = ['update.sh', 'post_migrate.sh', 'service.json'];
@@ -103,11 +83,13 @@ function serviceAccess(name: string, service: JsonObject, { resolved, files }: A
   const items = settings.flatMap(([key, value]): [string, unknown][] =>
     Array.isArray(value) ? value.map((item) => [key, [item]]) : [[key, value]],
   );
-  const risky = items.filter(([key, value]) =>
-    PRIVILEGE_KEYS.includes(key) ? violatesTenantRule(key, value, name, resolved) : !isKnownServiceKey(key),
-  );
+  const risky = items.filter(([key, value]) => {
+    const use = templateUseOf('services.*', key);
+    if (use === 'as-tenant') return violatesTenantRule(key, value, name, resolved);
+    return use === 'access' && !key.startsWith('x-');
+  });
   const buildSettings = Object.entries(asObject(service.build)).filter(
-    ([key]) => !HARMLESS_BUILD_KEYS.includes(key),
+    ([key]) => templateUseOf('services.*.build', key) === 'access',
   );
   const otherMounts = objectsIn(itemsOf(service.volumes)).filter(
     ({ type = 'volume' }) => !OWN_MOUNT_TYPES.includes(String(type)),
@@ -222,7 +204,7 @@ const unreviewedSentence = (part: string): string => `The project has ${part}, w
 function projectAccess({ resolved, files }: AccessModel): string[] {
   return [
     ...Object.keys(resolved)
-      .filter((key) => !TOP_KEYS.includes(key) && !key.startsWith('x-'))
+      .filter((key) => templateUseOf('', key) === 'access' && !key.startsWith('x-'))
       .map((key) => unreviewedSentence(`\`${key}\``)),
     ...files
       .filter(({ path }) => NODE_SCRIPTS.includes(path))

@@ -1,27 +1,15 @@
 // Applies the tenant policy to a compose file that compose has not loaded. A deploy applies it again to
 // the real model, so this only selects the templates that are worth offering to a tenant.
+
 import { NO_LIMITS, type Tenant } from '../../../access/people.ts';
 import { asObject, isJsonObject, type JsonObject } from '../../../lib/json.ts';
+import { hasKeyTrait } from '../../compose/keys.ts';
 import { isPortAllowed } from '../../tenant/hosts.ts';
 import { tenantHostNameFault } from '../../tenant/names.ts';
+import { tenantServiceRules } from '../../tenant/policy.ts';
 import { quotaExceededError, type ResourceTotals, resourceTotalsOf } from '../../tenant/resources.ts';
-import type { PolicyRules, PolicyScope } from '../../tenant/rule.ts';
-import { tenantServiceRules } from '../../tenant/service-rules.ts';
+import type { PolicyScope } from '../../tenant/rule.ts';
 import { type ComposeDocument, itemsOf, splitAtColons } from '../compose-document.ts';
-
-const RULES: PolicyRules = tenantServiceRules;
-
-/** The keys whose rules also understand the short syntax, and that covey does not adapt for tenants. */
-const CHECKED_KEYS = [
-  'image',
-  'links',
-  'extra_hosts',
-  'tmpfs',
-  'ulimits',
-  'group_add',
-  'pull_policy',
-  'pids_limit',
-];
 
 export const templateScopeOf = ({ services }: ComposeDocument): PolicyScope => ({
   limits: NO_LIMITS,
@@ -37,9 +25,6 @@ export const templateScopeOf = ({ services }: ComposeDocument): PolicyScope => (
   isAdapted: true,
 });
 
-export const isKnownServiceKey = (key: string): boolean =>
-  key === 'build' || key.startsWith('x-') || Object.hasOwn(RULES, key);
-
 export const violatesTenantRule = (
   key: string,
   value: unknown,
@@ -47,7 +32,7 @@ export const violatesTenantRule = (
   document: ComposeDocument,
 ): boolean =>
   value !== undefined &&
-  (RULES[key]?.(value, ['services', service, key], templateScopeOf(document)).length ?? 0) > 0;
+  (tenantServiceRules[key]?.(value, ['services', service, key], templateScopeOf(document)).length ?? 0) > 0;
 
 /** The part of a tenant's limits that a template uses. */
 export interface TenantNeeds {
@@ -62,7 +47,10 @@ export function tenantNeedsOf(document: ComposeDocument): TenantNeeds | undefine
   const services = Object.entries(document.services);
   const isForbidden = ([name, service]: [string, JsonObject]) =>
     tenantHostNameFault(name, name, templateScopeOf(document)) !== undefined ||
-    CHECKED_KEYS.some((key) => violatesTenantRule(key, service[key], name, document)) ||
+    Object.entries(service).some(
+      ([key, value]) =>
+        hasKeyTrait('services.*', key, 'filters-catalog') && violatesTenantRule(key, value, name, document),
+    ) ||
     violatesTenantRule('sysctls', service.sysctls && sysctlsOf(service.sysctls), name, document) ||
     itemsOf(service.cap_add).length > 0;
   if (services.some(isForbidden)) return undefined;

@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { z } from 'zod';
+import { hasKeyTrait } from '../../../app/compose/keys.ts';
 import { type ProjectModel, storedModelSchema } from '../../../app/compose/model.ts';
 import { mapModelStrings, unescapeText } from '../../../app/definition/model-text.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
@@ -28,24 +29,16 @@ const encryptedSchema = z.object({ iv: z.base64(), tag: z.base64(), data: z.base
 const placeholderOf = (index: number): string => `\${COVEY_VALUE_${index}?}`;
 const PLACEHOLDER = /^\$\{COVEY_VALUE_(\d+)\?\}$/;
 
-const SERVICE_STRUCTURE = [
-  ...['image', 'pull_policy', 'platform', 'profiles', 'container_name', 'depends_on', 'links'],
-  ...['external_links', 'network_mode', 'networks', 'ports', 'expose', 'volumes', 'volumes_from'],
-  ...['secrets', 'configs', 'env_file', 'restart', 'stop_grace_period', 'cap_add', 'cap_drop'],
-  ...['security_opt', 'runtime', 'cpus', 'mem_limit', 'memswap_limit', 'mem_reservation', 'user'],
-];
-const RESOURCE_STRUCTURE = ['name', 'driver', 'file', 'environment'];
-
 /** Whether the string at these keys stays readable. covey reads these without the variables. */
 function isStructure(keys: readonly string[]): boolean {
   const [section = '', , key = '', inner = ''] = keys;
   if (section === 'services') {
     if (key === 'healthcheck') return inner !== 'test';
     if (key === 'logging') return inner === 'driver';
-    return key === 'deploy' ? inner !== 'labels' : SERVICE_STRUCTURE.includes(key);
+    return key === 'deploy' ? inner !== 'labels' : hasKeyTrait('services.*', key, 'readable');
   }
-  if (['networks', 'volumes', 'secrets', 'configs'].includes(section))
-    return RESOURCE_STRUCTURE.includes(key);
+  if (section === 'networks' || section === 'volumes' || section === 'secrets' || section === 'configs')
+    return hasKeyTrait(`${section}.*`, key, 'readable');
   // Pinning records the `logging` and `deploy` settings that it replaced for a tenant.
   if (section === 'x-covey-source')
     return !['options', 'labels'].some((each) => keys.slice(4).includes(each));

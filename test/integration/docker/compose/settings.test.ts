@@ -191,7 +191,7 @@ describe("a service's variable", () => {
     const { model, summary } = await loadLocally({}, { variables, owner: 'anna' });
     const limits = limitsSchema.parse({ domains: ['*.anna.lab'] });
     const { refusals } = await validateTenantRelease(
-      openCheckout(dir, async () => model),
+      { ...openCheckout(dir), config: async () => model },
       { limits, project, releaseDir: dir, driver: 'ours', taken: [], settings: settingsOf() },
     );
     expect(refusals.map(({ what }) => what)).toContainEqual(expect.stringContaining(rejected));
