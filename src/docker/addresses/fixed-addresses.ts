@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { type ProjectModel, storedModelSchema } from '../../app/compose/model.ts';
+import type { ProjectModel } from '../../app/compose/model.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { isInNetworks } from '../../lib/ip-addresses.ts';
 import { readJson } from '../../lib/json.ts';
@@ -44,11 +44,10 @@ interface Assignment {
 /** Gives stopped containers that are about to start the addresses of their services, if they have none. */
 export async function assignFixedAddresses(
   engine: AddressEngine,
-  given: Omit<ReleaseWithModel, 'model'> & { model: unknown },
+  release: ReleaseWithModel,
   starting: readonly Container[],
   signal: AbortSignal,
 ): Promise<void> {
-  const release = { ...given, model: storedModelSchema.safeParse(given.model).data };
   const { dir, project, model } = release;
   const needsAddress = (networks: readonly DeclaredNetwork[]) => (container: Container) =>
     ['created', 'exited'].includes(container.state) &&
