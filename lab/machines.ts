@@ -102,7 +102,8 @@ export async function startMachine(
   await waitForEngine(container, signal);
   if (previousStatus === 'running') {
     await setPartition(machine.name, false);
-    await mustExec(container, ['/opt/covey/node/install.sh']);
+    // An interrupted test may have left the peer of any release.
+    await mustExec(container, ['/opt/covey/node/install.sh', '--skip-versions']);
   }
 }
 

@@ -80,7 +80,7 @@ export function upgradeNodes(nodes: readonly string[], options: LabOptions): Pro
       await stagePackaging(root, stage);
       await copyInto(container, stage);
       await buildPeer(container, peerPackage, ids.get(images.peerDeps) ?? '');
-      await mustExec(container, ['sh', '/opt/covey/node/join.sh', '--same', '--start']);
+      await mustExec(container, ['sh', '/opt/covey/node/join.sh', '--same', '--start', '--skip-versions']);
       for (const [service, probe] of Object.entries(probes(await machineNames())))
         await waitFor(node, service, probe, signal);
     };

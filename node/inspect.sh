@@ -54,6 +54,8 @@ if command -v docker > /dev/null; then
   tell image "$(docker image inspect --format "$made_of" covey/peer:latest 2> /dev/null)"
   tell running "$(docker container inspect --format "$made_of" covey-peer 2> /dev/null)"
 fi
+tell version "$({ docker exec covey-peer cat /app/package.json || cat /opt/covey/package.json; } 2> /dev/null |
+  sed -n 's/^  "version": "\(.*\)",$/\1/p')"
 # apt's locks matter only if install.sh has packages to install.
 if ! { command -v mkfs.btrfs && command -v openssl && docker compose version; } > /dev/null 2>&1; then
   tell aptLock "$(lslocks --raw --noheadings --output PATH,COMMAND,PID 2> /dev/null |

@@ -36,6 +36,8 @@
 #   --packages-only     only install the missing packages and pull the images of the services
 #   --image-only        only build the peer image
 #   --drained           if HAProxy is replaced, close its ports and let its requests finish first
+#   --skip-versions     replace a peer that is older than the previous release. This is only for
+#                       upgrading all nodes at once, with downtime
 #
 # The settings are saved in /etc/covey, so later runs do not need them again.
 set -eu
@@ -50,7 +52,7 @@ die() {
 }
 
 NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE=''
-storage_only='' packages_only='' image_only='' drained='' start='' bundle='' join_only='' zone='' witness='' public_address=''
+storage_only='' packages_only='' image_only='' drained='' skips_versions='' start='' bundle='' join_only='' zone='' witness='' public_address=''
 # Read a bundle. It contains the settings, followed by each file under a line `== NAME`.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
 part() { awk -v head="== $1" '/^== / { on = ($0 == head); next } on' "$bundle"; }
@@ -66,6 +68,7 @@ while [ $# -gt 0 ]; do
     --packages-only) packages_only=true ;;
     --image-only) image_only=true ;;
     --drained) drained=true ;;
+    --skip-versions) skips_versions=true ;;
     --start) start=true ;;
     --witness) witness=true ;;
     --help | -h)
@@ -147,6 +150,15 @@ check_docker() {
     /var/snap/*) die "Docker is installed as a snap, which cannot read covey's files. Move its containers to Docker from apt first." ;;
     *name=userns*) die "Docker uses userns-remap, which forbids the host network that covey's services need. Use another machine." ;;
   esac
+}
+
+# The previous release, as in src/lib/peer-versions.ts. The other nodes run the version that is
+# replaced here, and the new peer could not work with an older one.
+oldest=0.4.0
+check_version() {
+  running=$(docker exec covey-peer cat /app/package.json 2> /dev/null | sed -n 's/^  "version": "\(.*\)",$/\1/p')
+  [ -z "$running" ] || printf '%s\n' $oldest "$running" | sort -C -V ||
+    die "This node runs covey $running, but this version can only replace $oldest or later. Nothing was changed. Upgrade all nodes to $oldest first, one release at a time: check out the next release, and run its installer (docs/guides/upgrades.md)."
 }
 
 folders() {
@@ -584,6 +596,7 @@ network() {
 }
 
 [ -n "$storage_only" ] || check_docker
+[ -n "$storage_only$skips_versions" ] || check_version
 folders
 [ -n "$storage_only" ] || packages
 if [ -n "$packages_only$image_only" ]; then

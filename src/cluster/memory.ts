@@ -29,8 +29,6 @@ export interface Memory {
   failingSites(node: string): readonly Fact<'site'>[];
   /** The apps that a node has last reported as paused or stopped by its lease. */
   pausedApps(node: string): readonly Fact<'paused'>[];
-  /** The capabilities that a node's peer has last reported. */
-  capabilities(node: string): readonly string[];
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */
   isConsulReachable(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */

@@ -1,16 +1,15 @@
-import { appModelOf } from '../app/model.ts';
 import type { Member } from '../consul/members.ts';
 import { CoveyError } from '../lib/errors.ts';
 import {
-  APP_SETTINGS_CAPABILITY,
-  type Fact,
-  SERVICE_VARIABLES_CAPABILITY,
-  TEMPLATES_CAPABILITY,
-} from '../observed/facts.ts';
+  describeUnsupportedNodes,
+  isOlderVersion,
+  isUnsupportedVersion,
+  type NodeVersion,
+  UPGRADE_PATH_HINT,
+} from '../lib/peer-versions.ts';
+import type { Fact } from '../observed/facts.ts';
 import { publishedFactsOf } from '../observed/node-facts.ts';
-import { isWildcardHost } from '../render/wildcards.ts';
 import type { NodeGossip } from './node-gossip.ts';
-import type { AppRecords } from './records.ts';
 
 /** A member of the cluster with its last report. Gossip retains the report of a node that is down. */
 export interface ReportedPeer {
@@ -41,94 +40,50 @@ export const cachedPeers = (gossip: PeerReports & Pick<NodeGossip, 'members'>): 
   reportedPeers(gossip, gossip.members() ?? []);
 
 /**
- * Returns the names of the nodes that have reported a version without this capability.
- * @param onlyReachable omits the nodes that are down
+ * The version that a feature needs. It is always the one in development, because no supported peer is
+ * older than the previous release. After a release, change it, and delete the checks that no longer compile.
  */
-export function nodesWithout(
-  capability: string,
-  nodes: readonly ReportedPeer[],
-  { onlyReachable = false } = {},
-): string[] {
-  return nodes
-    .filter(
-      ({ peer, isDown }) => peer && !(onlyReachable && isDown) && !peer.capabilities?.includes(capability),
-    )
-    .map(({ member }) => member.name);
-}
+export type FeatureVersion = '0.5.0';
 
-/** The words for a request that needs a feature on every node. */
-interface FeatureRequest {
-  subject: string;
-  feature: string;
-  /** A sentence that names what works during the upgrade. */
-  meanwhile: string;
-}
+/** Returns whether a node has reported this version or a later one. An unknown version is empty or undefined. */
+export const hasVersion = (needed: FeatureVersion, reported: string | undefined): boolean =>
+  Boolean(reported) && !isOlderVersion(reported ?? '', needed);
 
 /**
- * Checks that every node supports app settings and wildcard hosts, which came in the same version.
+ * Checks that no node has reported a version before `needed`.
+ * @param subject the start of the message, such as "A link needs"
  * @throws CoveyError `refused`, naming the nodes
  */
-export function assertSupportedByAllNodes(
-  { subject, feature, meanwhile }: FeatureRequest,
+export function assertNodesHaveVersion(
+  needed: FeatureVersion,
   nodes: readonly ReportedPeer[],
-  records: AppRecords,
+  subject: string,
+  hint = 'Finish the upgrade of the cluster.',
 ): void {
-  const older = nodesWithout(APP_SETTINGS_CAPABILITY, nodes);
-  if (older.length > 0)
-    throw new CoveyError(
-      'refused',
-      `${subject} needs a newer version of covey on ${older.join(', ')}, because every node must support ${feature}.`,
-      { hint: `Finish the upgrade of the cluster. ${meanwhile}` },
-    );
-  // Reports are lost if all other peers restart while a node is down. An app with settings, a
-  // stop or a wildcard shows that the cluster has passed this check before.
-  const hasPassed = records.readable.some(
-    ({ record }) =>
-      appModelOf(record).provesNodeSupport || record.stopped || record.domains.some(isWildcardHost),
+  const older = nodeVersionsOf(nodes).filter(({ version }) => isOlderVersion(version, needed));
+  if (older.length === 0) return;
+  const names = older.map(({ name }) => name).join(', ');
+  throw new CoveyError('refused', `${subject} a newer version of covey on ${names}.`, { hint });
+}
+
+export const nodeVersionsOf = (nodes: readonly ReportedPeer[]): NodeVersion[] =>
+  nodes.map(({ member, peer }) => ({ name: member.name, version: peer?.version ?? '' }));
+
+/** Returns the names of the nodes that have reported a version before the previous release. */
+export const unsupportedNodesOf = (nodes: readonly ReportedPeer[]): string[] =>
+  nodeVersionsOf(nodes).flatMap(({ name, version }) => (isUnsupportedVersion(version) ? [name] : []));
+
+/** Returns whether any node, even a former one, has reported such a version. It needs no call to Consul. */
+export const hasUnsupportedReport = (gossip: PeerReports): boolean =>
+  [...gossip.states().values()].some((state) =>
+    isUnsupportedVersion(publishedFactsOf(state).peer?.version ?? ''),
   );
-  const unknown = nodes.filter(({ peer, isDown }) => !peer && !(isDown && hasPassed));
-  if (unknown.length > 0)
-    throw new CoveyError(
-      'refused',
-      `The version of covey on ${unknown.map(({ member }) => member.name).join(', ')} is unknown, and every node must support ${feature}.`,
-      {
-        hint: 'If a node has just started, try again. Otherwise start it, or remove it from the cluster. Run `covey node list` to list the nodes.',
-      },
-    );
-}
 
 /**
- * Checks that every node can apply settings. An older peer that coordinated a deploy or a failover
- * would start the app without its volumes and variables.
- * @throws CoveyError `refused`, naming the nodes
+ * Checks that none of these nodes is older than the previous release.
+ * @throws CoveyError `refused`, with the upgrade path
  */
-export function assertSettingsSupported(nodes: readonly ReportedPeer[], records: AppRecords): void {
-  const meanwhile = 'Until then, use `covey app deploy REPO BRANCH` or `covey app push`.';
-  assertSupportedByAllNodes({ subject: '`covey up`', feature: 'app settings', meanwhile }, nodes, records);
-}
-
-/**
- * Checks that every node can start an app from a template. An older one would not know the app's domain.
- * @throws CoveyError `refused`, naming the nodes
- */
-export function assertTemplatesSupported(nodes: readonly ReportedPeer[]): void {
-  const older = nodesWithout(TEMPLATES_CAPABILITY, nodes);
-  if (older.length > 0)
-    throw new CoveyError('refused', `A template needs a newer version of covey on ${older.join(', ')}.`, {
-      hint: 'Finish the upgrade of the cluster.',
-    });
-}
-
-/**
- * Checks that every node passes service variables on. An older one would start the app without them.
- * @throws CoveyError `refused`, naming the nodes
- */
-export function assertServiceVariablesSupported(nodes: readonly ReportedPeer[]): void {
-  const older = nodesWithout(SERVICE_VARIABLES_CAPABILITY, nodes);
-  if (older.length > 0)
-    throw new CoveyError(
-      'refused',
-      `A variable for one service needs a newer version of covey on ${older.join(', ')}.`,
-      { hint: 'Finish the upgrade of the cluster.' },
-    );
+export function assertPeersSupported(nodes: readonly ReportedPeer[]): void {
+  const message = describeUnsupportedNodes(nodeVersionsOf(nodes));
+  if (message !== undefined) throw new CoveyError('refused', message, { hint: UPGRADE_PATH_HINT });
 }

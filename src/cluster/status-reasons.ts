@@ -17,6 +17,7 @@ export const STATUS_REASONS = {
   'node-down': error('node'),
   'node-broken': error('node'),
   'peer-unreachable': error('node'),
+  'peer-too-old': error('node'),
   'master-unreachable': error('node'),
   'slave-unreachable': error('node'),
   'app-node-unreachable': error('node'),

@@ -19,68 +19,11 @@ const truncatedTo = (maxChars: number) =>
   z.string().transform((text) => (text.length > maxChars ? `${text.slice(0, maxChars - 1)}…` : text));
 const errorText = truncatedTo(MAX_ERROR_CHARS);
 
-/** The peer applies the settings of apps to their releases. */
-export const APP_SETTINGS_CAPABILITY = 'app-settings';
-
-/** The peer can encrypt the traffic between the nodes' HAProxies. */
-export const PROXY_TLS_CAPABILITY = 'proxy-tls';
-
-/** The peer can restart its Consul agent as a server or as a client. */
-export const CONSUL_ROLE_CAPABILITY = 'consul-role';
-
-/** The peer stores single files in volumes, and finds the writes to release directories. */
-export const DATA_FILES_CAPABILITY = 'data-files';
-
-/** The peer admits the clients of sites and ports by their address. */
-export const ADDRESS_RULES_CAPABILITY = 'address-rules';
-
-/** The peer inspects and converts the data of databases. */
-export const DATABASES_CAPABILITY = 'databases';
-
-/** The peer confirms the leases of masters, its failovers respect that, and it accepts handovers. */
-export const LEASE_CONFIRMATION_CAPABILITY = 'lease-confirmation';
-
-/** The peer's failovers respect the terms that a lease states for its apps. */
-export const LEASE_TERMS_CAPABILITY = 'lease-terms';
-
-/** The peer replicates no data that an undo may discard, also for apps without settings. */
-export const GATED_REPLICATION_CAPABILITY = 'gated-replication';
-
-/** The peer leads a domain to a service on the host network. */
-export const HOST_SITES_CAPABILITY = 'host-sites';
-
-/** The peer stores a Compose config as a data file. */
-export const STORED_CONFIGS_CAPABILITY = 'stored-configs';
-
-/** The peer holds the responses of an app with durable writes, and respects its promise in a failover. */
-export const DURABLE_WRITES_CAPABILITY = 'durable-writes';
-
-/** The peer admits site users, and clients cannot send a user's name to its protected sites. */
-export const SITE_USERS_CAPABILITY = 'site-users';
-
-/** The peer refuses added access to the node for a restricted deploy token and for its pushed commits. */
-export const RESTRICTED_TOKENS_CAPABILITY = 'restricted-tokens';
-
-/** The peer stages and runs rehearsals. */
-export const REHEARSAL_CAPABILITY = 'rehearsal';
-
-/** The peer runs a preview with `offline` without an outbound network. */
-export const OFFLINE_PREVIEW_CAPABILITY = 'offline-previews';
-
-/** The node sets `COVEY_DOMAIN`, which the apps from templates use. */
-export const TEMPLATES_CAPABILITY = 'templates';
-
-/** The peer runs the relays of links, and forwards links between nodes. */
-export const LINKS_CAPABILITY = 'links';
-
-/** The peer passes a variable `SERVICE:NAME` to its service. */
-export const SERVICE_VARIABLES_CAPABILITY = 'service-variables';
-
 const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),
   address: z.string(),
-  /** Older peers omit this field and the following ones. */
+  /** Only peers of 0.4.0 read this. The fields from here on are optional, so that every peer's version can be read. */
   capabilities: z.array(z.string()).optional(),
   architecture: z.string().optional(),
   /** The node's `witness` setting. */

@@ -4,7 +4,7 @@ import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
-import { cachedPeers, nodesWithout } from '../cluster/node-support.ts';
+import { cachedPeers, unsupportedNodesOf } from '../cluster/node-support.ts';
 import { type ClusterView, liveMemberNames, recordOf, type ViewSources } from '../cluster/view.ts';
 import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
@@ -31,7 +31,6 @@ import type { Logger } from '../lib/logger.ts';
 import { sweepReleaseDirs } from '../lib/release-dirs.ts';
 import { version } from '../lib/version.ts';
 import { createWatched } from '../lib/watched.ts';
-import { LEASE_CONFIRMATION_CAPABILITY, PROXY_TLS_CAPABILITY } from '../observed/facts.ts';
 import { createPeerChannels } from '../rpc/channels.ts';
 import { connectToPeer } from '../rpc/connection.ts';
 import { isNodeReachable, isPeerResponding } from '../rpc/node-probes.ts';
@@ -95,8 +94,7 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
       openConnection: ({ name, address }) => connectToPeer({ host: address, port, name }, { tls }),
       // The request waits for the addresses, because the apps may be frozen until the slaves respond.
       nodes: () => storedNodesRead.promise.then(knownNodes),
-      olderNodes: () =>
-        started.gossip ? nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(started.gossip)) : [],
+      olderNodes: () => (started.gossip ? unsupportedNodesOf(cachedPeers(started.gossip)) : []),
       connect,
     }),
     engine: docker,
@@ -155,7 +153,6 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
     logger,
     signal,
     tls,
-    olderNodes: () => nodesWithout(PROXY_TLS_CAPABILITY, cachedPeers(gossip), { onlyReachable: true }),
     onContainers: (containers) => {
       watched.containers.set(containers);
       watched.apps.set();

@@ -6,7 +6,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { readProgressWarning, warningFields } from '../lib/warnings.ts';
 import { assertAddressesSupported } from '../rpc/address-support.ts';
 import type { PeerConnection } from '../rpc/connection.ts';
-import { assertLabelsSupported } from '../rpc/label-support.ts';
+import { assertPeerSupported } from '../rpc/peer-support.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
@@ -67,16 +67,10 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
       await assertAddressesSupported({ connection: await peers.connection(), signal });
     yield* stream('Protect', request, signal);
   }
-  /** The browser plans each `Up` before it runs, so this also keeps proxy labels away from older nodes. */
+  /** The browser plans each `Up` before it runs, so this also keeps it away from a peer that is too old. */
   async function planUp(request: UpRequest, signal: AbortSignal) {
-    const up = await withUploadedSource(peers, request, signal);
-    const reply = await calls.call<PlanReply>('Plan', { up }, signal);
-    const { source, adopt, addDomains, protect, ignoreLabels } = request;
-    // Older nodes drop the labels, but suggest their hosts.
-    const hasLabels = reply.plan?.summary?.suggestedDomains.length || protect?.length || ignoreLabels?.length;
-    if (hasLabels && (source || adopt || addDomains?.length))
-      await assertLabelsSupported({ connection: await peers.connection(), signal });
-    return reply;
+    await assertPeerSupported({ connection: await peers.connection(), signal });
+    return calls.call<PlanReply>('Plan', { up: await withUploadedSource(peers, request, signal) }, signal);
   }
   /** Plans an operation that the peer's `Plan` call does not support. */
   async function dryRun(method: string, request: unknown, signal: AbortSignal) {

@@ -177,7 +177,7 @@ export interface ClockComparison {
   wrong: string | null;
   /** The number of other nodes that have reported their time. */
   witnesses: number;
-  /** Whether there are other live nodes that report their time. Peers of older versions do not. */
+  /** Whether there are other live nodes. */
   hasOthers: boolean;
 }
 

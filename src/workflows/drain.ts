@@ -10,7 +10,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning, readProgressWarning } from '../lib/warnings.ts';
-import { type ClusterCalls, isUnknownCall } from './calls.ts';
+import type { ClusterCalls } from './calls.ts';
 import type { DrainMove } from './drain-plan.ts';
 import { planDrainWithReadySlaves } from './drain-slaves.ts';
 import { warningAsProgress, workflowPlan } from './warnings.ts';
@@ -43,16 +43,7 @@ export async function* prepareDrain(
   { node, waits }: { node: string; waits: boolean },
   signal: AbortSignal,
 ): AsyncGenerator<{ message: string; isAboutCordon?: true } | { warning: Problem }> {
-  try {
-    await calls.call('Cordon', { node, cordon: 'drained' }, signal);
-  } catch (thrown) {
-    if (!isUnknownCall(thrown)) throw thrown;
-    // An upgrade drains nodes through older peers, which have neither cordons nor managed DNS.
-    return yield {
-      message: `${node} is not cordoned, because the peer runs an older version of covey.`,
-      isAboutCordon: true,
-    };
-  }
+  await calls.call('Cordon', { node, cordon: 'drained' }, signal);
   yield {
     message: `${node} is cordoned until you run \`covey node uncordon ${node}\`.`,
     isAboutCordon: true,

@@ -6,7 +6,7 @@ import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { pollUntil } from '../lib/retry.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { type ClusterCalls, isUnknownCall } from './calls.ts';
+import type { ClusterCalls } from './calls.ts';
 
 const WITHDRAWAL_TIMEOUT_MS = 60_000;
 const POLL_MS = 500;
@@ -24,13 +24,7 @@ export async function* withdrawTraffic(
   clock: Clock = systemClock,
 ): AsyncGenerator<{ message: string } | { warning: Problem }> {
   const request = (): Promise<WithdrawTrafficReply> => call('WithdrawTraffic', { node }, signal);
-  const first = await request().catch((thrown: unknown) => {
-    // Neither DNS nor a floating IP can be configured while the cluster has an older peer.
-    if (isUnknownCall(thrown)) return undefined;
-    throw thrown;
-  });
-  if (first === undefined) return;
-  let reply = first;
+  let reply = await request();
   if (reply.pending.length > 0) yield { message: `Directing clients away from ${node}.` };
   if (waits && reply.pending.length > 0) {
     const isWithdrawn = async (): Promise<boolean> => {

@@ -43,6 +43,7 @@ export function fakeContext(fakes: { [Name in keyof TestContext]?: unknown }): T
     follows: () => new Map(),
     allowedNodes: () => [],
     memory: fakeMemory({}),
+    gossip: { states: () => new Map(), contacts: () => new Map() },
     ...fakes,
   } as TestContext;
 }

@@ -139,7 +139,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
   const responses: Record<string, (request: Record<string, string>, signal?: AbortSignal) => object> = {
     WhoAmI: () => ({ name: 'alice', role: 'admin', limits: null }),
     Apps: () => ({ apps }),
-    Nodes: () => ({ nodes, checksAddresses: true }),
+    Nodes: () => ({ nodes, checksProxyLabels: true, checksAddresses: true }),
     Status: () => ({
       nodes: nodes.map(({ name }) => ({
         name,

@@ -21,7 +21,6 @@ export interface MemoryState {
   follows?: Record<string, Follow>;
   waitingOrders?: Record<string, ReturnType<Memory['waitingOrders']>>;
   faultyCertificates?: Record<string, ReturnType<Memory['faultyCertificates']>>;
-  capabilities?: Record<string, string[]>;
   pausedApps?: Record<string, ReturnType<Memory['pausedApps']>>;
   failingSites?: Record<string, ReturnType<Memory['failingSites']>>;
   backups?: BackupState;
@@ -57,7 +56,6 @@ export function fakeMemory({ nodes = [], members, records = {}, ...rest }: Memor
     operation: (app) => rest.operations?.[app],
     waitingOrders: (node) => rest.waitingOrders?.[node] ?? [],
     faultyCertificates: (node) => rest.faultyCertificates?.[node] ?? [],
-    capabilities: (node) => rest.capabilities?.[node] ?? [],
     pausedApps: (node) => rest.pausedApps?.[node] ?? [],
     failingSites: (node) => rest.failingSites?.[node] ?? [],
     backups: () => rest.backups,

@@ -22,7 +22,6 @@ export function mutableMemory(initial: MemoryState): Memory & { becomes(next: Me
     operation: (app) => current.operation(app),
     waitingOrders: (node) => current.waitingOrders(node),
     faultyCertificates: (node) => current.faultyCertificates(node),
-    capabilities: (node) => current.capabilities(node),
     pausedApps: (node) => current.pausedApps(node),
     failingSites: (node) => current.failingSites(node),
     changes: changed.changes,

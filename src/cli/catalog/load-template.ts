@@ -1,23 +1,13 @@
 import type { CatalogReply__Output as CatalogReply } from '../../generated/covey/v1/CatalogReply.ts';
 import type { TemplateReply__Output as TemplateReply } from '../../generated/covey/v1/TemplateReply.ts';
 import { CATALOG_TIMEOUT_MS, templateIdOf } from '../../lib/catalog.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { isUnknownCall } from '../../workflows/calls.ts';
 import { terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
 
-function explainOldPeer(thrown: unknown): never {
-  if (!isUnknownCall(thrown)) throw thrown;
-  throw new CoveyError('refused', 'The peer is too old for catalogs.', {
-    hint: 'Run `covey cluster upgrade`.',
-  });
-}
-
 export const listCatalog = ({ connection, signal }: CliSession, refresh = true): Promise<CatalogReply> =>
-  connection
-    .call(clusterMethods.Catalog, { refresh }, { signal, deadline: CATALOG_TIMEOUT_MS })
-    .catch(explainOldPeer);
+  connection.call(clusterMethods.Catalog, { refresh }, { signal, deadline: CATALOG_TIMEOUT_MS });
 
 /**
  * Returns the newest version of a template. If several catalogs have the name, it asks on a terminal.
@@ -33,8 +23,7 @@ export async function loadTemplate(
     return await connection.call(clusterMethods.Template, { name, app, refresh: true }, options);
   } catch (thrown) {
     const prompt = canAsk && !json ? terminalPrompt(signal) : undefined;
-    if (prompt === undefined || asCoveyError(thrown).reason !== 'template-ambiguous')
-      return explainOldPeer(thrown);
+    if (prompt === undefined || asCoveyError(thrown).reason !== 'template-ambiguous') throw thrown;
     const { entries } = await listCatalog(session, false);
     const choices = entries.filter((entry) => entry.name.toLowerCase() === name.toLowerCase());
     const list = choices.map((entry, index) => {

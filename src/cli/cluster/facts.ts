@@ -50,6 +50,8 @@ export interface MachineFacts {
   /** The digests of the packages in the peer's image and in its container. Empty if unknown. */
   image: string;
   running: string;
+  /** The version of the running peer, or else of the files in /opt/covey. Empty if there are none. */
+  version: string;
   docker: string;
   /** `snap` or `userns-remap` if covey cannot run on this Docker; otherwise empty. */
   dockerVariant: string;
@@ -89,6 +91,7 @@ const SINGLE_VALUE_KEYS = [
   'aptLock',
   'image',
   'running',
+  'version',
 ] as const;
 
 const nonNegativeInteger = z.coerce.number().int().min(0);
@@ -139,6 +142,7 @@ export function parseMachineFacts(target: string, text: string): MachineFacts {
     files: values.files,
     image: values.image,
     running: values.running,
+    version: values.version,
     bootId: values.bootId,
     hasSystemd: values.systemd === 'yes',
     aptLock: values.aptLock,

@@ -16,6 +16,8 @@ export interface NamedNodeAddress {
 }
 
 export interface ClusterNode extends NamedNodeAddress {
+  /** Empty if the node has not reported it. */
+  version: string;
   isAlive: boolean;
   isVoter: boolean;
   isWitness: boolean;
@@ -35,15 +37,14 @@ export async function fetchClusterNodes(
     const connection = connectToPeer(parsePeerTarget(peer), { tls });
     try {
       const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
-      // An older peer does not report the voters.
-      const reportsVoters = nodes.some(({ voter }) => voter);
       return nodes
         .filter(({ state }) => state !== 'left')
-        .map(({ name, address, state, voter, witness }) => ({
+        .map(({ name, address, state, voter, witness, version }) => ({
           name,
           address,
+          version,
           isAlive: state === 'alive',
-          isVoter: voter || !reportsVoters,
+          isVoter: voter,
           isWitness: witness,
         }));
     } catch (thrown) {

@@ -152,9 +152,7 @@ const consulErrors = (findings: DoctorFindings, consulState: ConsulState): strin
 
 /** Returns the address of Consul's leader. The order of the restarts depends on it. */
 function leaderIn(findings: DoctorFindings): string | undefined {
-  const { subject, found = '' } = findings.find(({ check }) => check === 'consul') ?? {};
-  // Peers up to 0.3.0 name the leader only in the text.
-  return subject || /leader is ([\d.]+):/.exec(found)?.[1];
+  return findings.find(({ check }) => check === 'consul')?.subject || undefined;
 }
 
 /**

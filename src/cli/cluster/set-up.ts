@@ -25,6 +25,7 @@ import { findPullLimitProblems } from './pull-limit.ts';
 import { createSetupReporter, type SetupReporter } from './reporter.ts';
 import { createSshMachine, sshHostOf } from './ssh.ts';
 import { isRunningNode, planNodeSetup } from './steps.ts';
+import { findVersionProblems } from './versions.ts';
 
 /** Options of `covey cluster init` and `add`. */
 export interface NodeSetupOptions {
@@ -203,9 +204,10 @@ async function inspectAll(
     needsApi: action !== 'upgrade',
     savedAddresses: peers.map(sshHostOf),
   };
-  const [tested, pullProblems] = await Promise.all([
+  const [tested, pullProblems, versionProblems] = await Promise.all([
     testConnectivity(inspected, connectivity, signal),
     checkPullLimit(inspected, context),
+    findVersionProblems(inspected, context),
   ]);
   const rank = ({ address }: Candidate) => (address === existingCa?.firstNodeAddress ? 0 : 1);
   return tested
@@ -214,6 +216,7 @@ async function inspectAll(
       ...candidate,
       problems: [
         ...candidate.problems,
+        ...(index === 0 ? versionProblems : []),
         ...(pullProblems.get(candidate.machine.target) ?? []),
         ...findClusterConflicts(index === 0 ? action : 'add', candidate.facts, candidate, context),
         ...findDuplicates(candidate, all.slice(0, index)),

@@ -8,7 +8,6 @@ const STATE_PHRASES: Readonly<Record<string, string>> = {
   pending: 'is still applying the settings',
   failed: 'has a problem with the settings',
   unreachable: 'is unreachable, and applies the settings when it is back',
-  unsupported: 'runs a version of covey that is too old for cluster settings',
 };
 
 function valueCell(value: string, isSecret: boolean): string {

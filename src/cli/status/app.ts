@@ -173,7 +173,7 @@ async function loadSettingsFields(app: App | null, { connection, signal }: CliSe
     return settingsFields(await connection.call(clusterMethods.Settings, { app: app.name }, limits));
   } catch (thrown) {
     signal.throwIfAborted();
-    // An older peer does not have the call, and none of its apps has a source.
+    // An app without a source has no settings to show.
     return app.source ? [['settings', `unknown: ${asCoveyError(thrown).message}`]] : [];
   }
 }

@@ -8,7 +8,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { assertAddressesSupported } from '../../rpc/address-support.ts';
-import { assertLabelsSupported } from '../../rpc/label-support.ts';
+import { assertPeerSupported } from '../../rpc/peer-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { applyDurableFlag } from '../apps/durable.ts';
 import { briefFailoverLines, failoverLines } from '../apps/failover-text.ts';
@@ -58,6 +58,7 @@ export async function deployWithSettings(
   options: UpDeployOptions,
 ): Promise<boolean> {
   const { stored, yes, plan, planned, start } = options;
+  await assertPeerSupported(session);
   if (options.rehearse) {
     const request = { ...changes, acceptDefaults: yes ?? false, wait: options.wait ?? false };
     const tested = await rehearseAndConfirm(session, clusterMethods.Up, request, options);
@@ -84,15 +85,12 @@ async function reviewAndDeploy(
   const noStart = options.start === false;
   const requestId = options.requestId || randomUUID();
   const request = { ...changes, wait, noStart, acceptDefaults: yes, requestId };
-  if (request.protect?.length || request.ignoreLabels?.length) await assertLabelsSupported(session);
   if (request.protectFrom?.length) await assertAddressesSupported(session);
   const needsReview =
     !request.refuseDataRisks && (options.plan || !yes || (stored === undefined && !session.json));
-  const planned =
-    needsReview || noStart ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
-  if (planned && noStart) assertPlanStartsNothing(planned.plan);
+  const planned = needsReview ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;
   const review = { ...options, isAdoption: request.adopt ?? false };
-  const isReviewed = planned !== undefined && needsReview && hasToBeReviewed(planned.plan, options);
+  const isReviewed = planned !== undefined && hasToBeReviewed(planned.plan, options);
   if (isReviewed && !(await reviewPlan(session, planned, review))) return false;
   if (options.plan) return false;
   const display: ProgressOptions = {
@@ -298,19 +296,6 @@ const hasWarning = (plan: Plan, reason: 'stays-stopped' | 'app-stops'): boolean 
   readWarnings(plan).some((warning) => hasReason(warning, reason));
 
 const stopsRunningApp = (plan: Plan): boolean => hasWarning(plan, 'app-stops');
-
-/** @throws CoveyError `refused` if the peer has ignored `no_start`, as version 0.3.0 does */
-function assertPlanStartsNothing(plan: Plan): void {
-  const isKnown = hasWarning(plan, 'stays-stopped') || stopsRunningApp(plan);
-  if (isKnown && !plan.steps.some(({ id }) => id.startsWith('health@'))) return;
-  throw new CoveyError(
-    'refused',
-    `The peer would start ${plan.app}, because it is too old for \`--no-start\`.`,
-    {
-      hint: 'Nothing was changed. Finish the upgrade of the cluster, and run the command again.',
-    },
-  );
-}
 
 /** Mentions `--no-start` in the error of a new app whose containers have failed. */
 function withSetupHint(thrown: unknown, app: string): unknown {

@@ -7,7 +7,6 @@ import type { SettingsReply__Output as SettingsReply } from '../../generated/cov
 import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { countText, indentMessage, printJson, sanitizeLine } from '../output.ts';
@@ -60,7 +59,6 @@ export async function upFromDirectory(
       signal,
     );
     assertDeployable(analysis);
-    if (analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
     printLocalWarnings(
       session,
       target.name,

@@ -9,7 +9,6 @@ import { assertRepo, parseDefaultBranch, redactUrl } from '../../git/names.ts';
 import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { pathExists } from '../../lib/files.ts';
-import { assertLabelsSupported } from '../../rpc/label-support.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { terminalPrompt } from '../prompt.ts';
 import { type CliSession, withPeer } from '../session.ts';
@@ -100,7 +99,6 @@ async function deployNewApp(session: CliSession, request: UpRequest, flags: UpFl
   });
   const suggested = planned?.plan.summary?.suggestedDomains ?? [];
   const addDomains = flags.domain === undefined ? await chooseDomains(suggested, session, yes) : [];
-  if (suggested.length > 0) await assertLabelsSupported(session);
   if (addDomains.length === 0) await deployWithSettings(session, request, { ...flags, planned });
   else await deployWithSettings(session, { ...request, addDomains }, flags);
 }

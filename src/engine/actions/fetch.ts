@@ -10,14 +10,14 @@ import { writeReleaseSettings } from '../../docker/compose/release-settings.ts';
 import { removeAbandonedRelease } from '../../docker/release-cleanup.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
-import { createReleaseDir, exists } from '../../lib/release-dirs.ts';
+import { createReleaseDir } from '../../lib/release-dirs.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { type ActionOptions, createGitProgressReporter } from './action.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 
 /**
- * Copies the `.git` directory of another node's release into the new directory `into`. A peer of
- * version 0.1.0 sends the complete release. Fails if it is missing or the transfer is interrupted.
+ * Copies the `.git` directory of another node's release into the new directory `into`. Fails if it is
+ * missing or the transfer is interrupted.
  */
 export type CopyReleaseFromNode = (
   node: string,
@@ -65,11 +65,9 @@ export const fetchResult = z.object({
   commit: z.string(),
   /** The node from which the release in `ran` was copied. Absent if that release was not used. */
   takenFrom: z.string().optional(),
-  /** The node has enforced `bounds`. Older peers ignore that field. */
+  // A coordinator of 0.4.0 requires these confirmations of `bounds`, `settings` and `offline`.
   isBounded: z.boolean().optional(),
-  /** The node has stored `settings`. Older peers ignore that field. */
   hasSettings: z.boolean().optional(),
-  /** The node has applied `offline`. Older peers ignore that field. */
   isOffline: z.boolean().optional(),
 });
 
@@ -187,10 +185,7 @@ async function copyFromNode(
     }
     const received = join(gitDir, 'given');
     await copyReleaseFromNode(from, { app: options.mandate.app, folder: release }, received, options);
-    // A peer of version 0.1.0 sends the complete directory.
-    const nestedGitDir = join(received, '.git');
-    const gitData = (await exists(nestedGitDir)) ? nestedGitDir : received;
-    await git.restore(gitData, { branch, commit }, staging, { signal: options.signal }).catch((thrown) => {
+    await git.restore(received, { branch, commit }, staging, { signal: options.signal }).catch((thrown) => {
       const cause = asCoveyError(thrown);
       if (cause.code !== 'not-found') throw cause;
       throw new CoveyError(

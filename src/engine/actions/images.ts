@@ -81,7 +81,7 @@ type DeclaredImages = Awaited<ReturnType<Compose['images']>>;
 /** Service -> image ID. */
 type ImageIds = Readonly<Record<string, string>>;
 
-/** The images of an update to given digests. Peers before 0.4.0 ignore it, and pull the newest ones. */
+/** The images of an update to given digests. */
 export const imageSelectionSchema = z.object({
   /** Image or base image -> the digest to use instead of its tag. */
   digests: z.record(z.string(), z.string()),
@@ -126,7 +126,7 @@ const schema = z.object({
  * Copies, pulls or builds a release's images and pins the release, so that it always starts with
  * exactly these images, even if their names later point to others. Undo: removes the new tags.
  *
- * Result: `buildResult`. A peer of version 0.1.0 returns no result and supports only `reuse`.
+ * Result: `buildResult`. A journal of version 0.1.0 has no result, and only `reuse`.
  */
 export const buildStep = defineNodeStep({
   schema,
@@ -509,7 +509,7 @@ export function falseIfNotFound(thrown: unknown): false {
 }
 
 /**
- * Returns the images of the project's containers. Only peers of version 0.1.0 request this step.
+ * Returns the images of the project's containers. Only journals of version 0.1.0 have this step.
  */
 export const retainStep = defineNodeStep({
   schema: z.object({

@@ -31,6 +31,7 @@ import { assertTenantOwnsApp } from './ownership.ts';
 import { type EmitProgress, emitPlan, emitStep } from './progress.ts';
 import { recoverOperation } from './recover.ts';
 import type { OperationRequest } from './request.ts';
+import { assertOperationSupported } from './unsupported-peers.ts';
 import { withStartFirstAdvice } from './wait-report.ts';
 
 /** One operation on one app, from acquiring the lock to the outcome. */
@@ -73,6 +74,7 @@ export interface AppOperation {
 
 /**
  * Runs `body` under the locks of the app and the source app. Losing a lock aborts the operation.
+ * Errors: those of `assertOperationSupported`, of the locks and of `body`.
  */
 export async function runOperation(
   deps: EngineContext,
@@ -80,6 +82,7 @@ export async function runOperation(
   body: (operation: AppOperation) => Promise<void>,
 ): Promise<void> {
   const requestedAt = Date.now();
+  await assertOperationSupported(deps, request);
   const locks = await acquireOperationLocks(deps, request);
   await tolerateStalls(locks.signal, () => runWithLocks(deps, request, { locks, requestedAt }, body));
 }

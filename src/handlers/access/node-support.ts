@@ -1,6 +1,4 @@
-import { nodesWithout, type ReportedPeer } from '../../cluster/node-support.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import { RESTRICTED_TOKENS_CAPABILITY, SITE_USERS_CAPABILITY } from '../../observed/facts.ts';
+import { assertNodesHaveVersion, type ReportedPeer } from '../../cluster/node-support.ts';
 
 /** Returns the last reports of the cluster's nodes. */
 export type ListPeers = () => readonly ReportedPeer[];
@@ -11,11 +9,7 @@ export type ListPeers = () => readonly ReportedPeer[];
  * @throws CoveyError `refused`, naming the nodes
  */
 export function assertSiteUsersSupported(peers: readonly ReportedPeer[]): void {
-  const older = nodesWithout(SITE_USERS_CAPABILITY, peers);
-  if (older.length > 0)
-    throw new CoveyError('refused', `Site users need a newer version of covey on ${older.join(', ')}.`, {
-      hint: 'Finish the upgrade of the cluster.',
-    });
+  assertNodesHaveVersion('0.5.0', peers, 'Site users need');
 }
 
 /**
@@ -24,11 +18,10 @@ export function assertSiteUsersSupported(peers: readonly ReportedPeer[]): void {
  * @throws CoveyError `refused`, naming the nodes
  */
 export function assertRestrictedTokensSupported(peers: readonly ReportedPeer[]): void {
-  const older = nodesWithout(RESTRICTED_TOKENS_CAPABILITY, peers);
-  if (older.length > 0)
-    throw new CoveyError(
-      'refused',
-      `A deploy token that cannot add access to the node needs a newer version of covey on ${older.join(', ')}.`,
-      { hint: 'Finish the upgrade of the cluster, or create the token with `--allow-host-access`.' },
-    );
+  assertNodesHaveVersion(
+    '0.5.0',
+    peers,
+    'A deploy token that cannot add access to the node needs',
+    'Finish the upgrade of the cluster, or create the token with `--allow-host-access`.',
+  );
 }

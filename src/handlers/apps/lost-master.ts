@@ -83,7 +83,7 @@ async function withdrawConfirmation(
     ).remainingMs;
   } catch (thrown) {
     signal.throwIfAborted();
-    // An older peer makes no promises. If the slave is down too, the plan has a warning.
+    // If the slave is down too, the plan has a warning.
     logger.info(
       { target: slave, reason: asCoveyError(thrown).message },
       'The replica did not report its confirmations',

@@ -1,7 +1,7 @@
 import { renamedVolume } from '../../app/rename.ts';
 import { assertNotImporting } from '../../app/stopped.ts';
 import { pairVolumes, type VolumePair } from '../../app/volume-pairs.ts';
-import { assertSupportedByAllNodes, reportedPeers } from '../../cluster/node-support.ts';
+import { assertPeersSupported, reportedPeers } from '../../cluster/node-support.ts';
 import { assertRecordReadable, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import { assertMasterAlive } from '../../engine/operations/placement.ts';
@@ -52,16 +52,8 @@ async function* restoreBackupInto(
   const records = await loadRecords(deps.kv, call.signal);
   assertRecordReadable(records, app);
   const members = await deps.members();
-  // An older peer would download the backup under the names of the source.
-  assertSupportedByAllNodes(
-    {
-      subject: '`covey snapshot restore --from`',
-      feature: 'restoring a backup into another app',
-      meanwhile: 'Until then, restore the app under its own name and use `covey app migrate SOURCE TARGET`.',
-    },
-    reportedPeers(deps.gossip, members),
-    records,
-  );
+  // The download precedes the operation, which makes the same check.
+  assertPeersSupported(reportedPeers(deps.gossip, members).filter(({ isDown }) => !isDown));
   const backup = await selectAppBackup(deps, { ...request, app: source }, call.signal);
   const existing = records.readable.find(({ name }) => name === app);
   const ownRequest = { ...request, to: '' };

@@ -8,7 +8,6 @@ import type { NodeConfigReport } from '../../generated/covey/v1/NodeConfigReport
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { isUnknownCall } from '../../workflows/calls.ts';
 import { assertSiteUsersSupported, type ListPeers } from '../access/index.ts';
 import { formatConfigValue } from './node/overrides.ts';
 import type { SettingsStore } from './store.ts';
@@ -90,12 +89,6 @@ async function reportNode(
     return await deps.peer(node).NodeConfig({}, { signal, deadline: NODE_TIMEOUT_MS });
   } catch (thrown) {
     signal.throwIfAborted();
-    if (isUnknownCall(thrown))
-      return {
-        node,
-        state: 'unsupported',
-        message: 'It uses only its own files. Run `covey cluster upgrade`.',
-      };
     const { code, message } = asCoveyError(thrown);
     const isUnreachable = node !== deps.node && (code === 'unavailable' || code === 'timeout');
     return { node, state: isUnreachable ? 'unreachable' : 'failed', message: joinSentences([message]) };

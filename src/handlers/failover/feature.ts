@@ -1,6 +1,6 @@
 import { FAILOVER_TEST_PREFIX } from '../../app/keys.ts';
 import { leasedAppsOf } from '../../cluster/node-lease.ts';
-import { cachedPeers, nodesWithout } from '../../cluster/node-support.ts';
+import { cachedPeers, hasVersion, unsupportedNodesOf } from '../../cluster/node-support.ts';
 import { raftServers } from '../../consul/raft.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { DEFAULT_LEASE_TERM_MS } from '../../lease/timing.ts';
@@ -8,7 +8,6 @@ import { defineChecks, okFinding, warningFinding } from '../../lib/check.ts';
 import { sinceBootClock } from '../../lib/clock.ts';
 import { poll } from '../../lib/retry.ts';
 import { createWatched } from '../../lib/watched.ts';
-import { LEASE_CONFIRMATION_CAPABILITY, LEASE_TERMS_CAPABILITY } from '../../observed/facts.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { isMachineReachable } from '../../rpc/reachability.ts';
 import { createStoreProbe } from '../../volumes/store-probe.ts';
@@ -93,8 +92,7 @@ export function failoverFeature(
     ...engine,
     handovers: lease.keeper.handovers,
     fault: () => fault,
-    acceptsHandovers: (node) =>
-      !nodesWithout(LEASE_CONFIRMATION_CAPABILITY, cachedPeers(gossip)).includes(node),
+    acceptsHandovers: (node) => !unsupportedNodesOf(cachedPeers(gossip)).includes(node),
     sendLastState,
     onUnsentState: (app) => {
       unsent.add(app);
@@ -105,9 +103,7 @@ export function failoverFeature(
   /** A node that has not reported yet may run an older version. */
   const supportsTerms = () => {
     const nodes = cachedPeers(gossip);
-    return (
-      nodes.length > 0 && nodes.every(({ peer }) => peer?.capabilities?.includes(LEASE_TERMS_CAPABILITY))
-    );
+    return nodes.length > 0 && nodes.every(({ peer }) => hasVersion('0.5.0', peer?.version));
   };
   const tests = createWatched<FailoverTestStates>(new Map());
   const setVolumesOf = (app: string) => failoverSetVolumesIn(watched.view.get(), app);

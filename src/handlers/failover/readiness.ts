@@ -19,6 +19,7 @@ import {
   nodesReaching,
   volumeOn,
 } from '../../cluster/node-reports.ts';
+import { hasVersion } from '../../cluster/node-support.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
@@ -28,7 +29,6 @@ import { type FailoverSituation, failoverObstacle } from '../../lease/decision.t
 import { leaseCovers, leaseReleases, termInLease } from '../../lease/value.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { GATED_REPLICATION_CAPABILITY } from '../../observed/facts.ts';
 import type { ProblemSource } from '../feature.ts';
 
 /**
@@ -132,7 +132,7 @@ function mayHaveWrongData(
 ): boolean {
   if (isRollbackUnsent) return true;
   if (settings || !dataChange?.nodes.includes(master)) return false;
-  if (memory.capabilities(master).includes(GATED_REPLICATION_CAPABILITY)) return false;
+  if (hasVersion('0.5.0', memory.nodes().find(({ name }) => name === master)?.version)) return false;
   const report = nodeReportOf(memory.nodes(), slave);
   return volumes.some((volume) => Number(volumeOn(report, volume)?.newestAt ?? 0) > dataChange.since);
 }
@@ -186,7 +186,7 @@ function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Pr
 
 /**
  * Returns a notice for each slave that does not have its app's release. This is not a problem,
- * because an older master sends no images and an upgrade continues only if there are no problems.
+ * because a master of 0.1.0 has sent no images, and an upgrade continues only if there are no problems.
  */
 function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
   return nodes.flatMap(({ name: node, reachable, lacking = [] }) =>

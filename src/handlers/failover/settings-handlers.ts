@@ -5,12 +5,7 @@ import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
-import {
-  assertSupportedByAllNodes,
-  nodesWithout,
-  type ReportedPeer,
-  reportedPeers,
-} from '../../cluster/node-support.ts';
+import { assertNodesHaveVersion, type ReportedPeer, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import type { EngineContext } from '../../engine/context.ts';
@@ -19,7 +14,6 @@ import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../engine/plan.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { DURABLE_WRITES_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { failoverObstacleOf } from './readiness.ts';
 import { failoverTestRow, readFailoverTest } from './test-state.ts';
@@ -64,7 +58,6 @@ export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster'][
         assertCommitKnown(app, existing.record);
         if (request.failover === 'on') assertSoleOwnerOfVolumes(app, records.readable);
         const members = await deps.members();
-        assertSupportedByAllNodes(SUPPORT, reportedPeers(deps.gossip, members), records);
         const goal = changeProtectionGoal(existing.record, request, isTooSmallForFailover(members));
         if (request.durable && goal.durable)
           assertDurableSupported(existing, reportedPeers(deps.gossip, members));
@@ -80,12 +73,6 @@ export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster'][
     });
 }
 
-const SUPPORT = {
-  subject: '`covey failover`',
-  feature: 'protection goals',
-  meanwhile: 'Until then, use `x-covey.takeover` in the compose file.',
-};
-
 /** An older master would confirm writes at once, and an older slave would fail over to a stale replica. */
 function assertDurableSupported({ name, record }: NamedRecord, peers: readonly ReportedPeer[]): void {
   if (!appModelOf(record).usesSnapshotSets)
@@ -96,11 +83,7 @@ function assertDurableSupported({ name, record }: NamedRecord, peers: readonly R
         hint: `Run \`covey app adopt ${name}\` first.`,
       },
     );
-  const older = nodesWithout(DURABLE_WRITES_CAPABILITY, peers);
-  if (older.length > 0)
-    throw new CoveyError('refused', `Durable writes need a newer version of covey on ${older.join(', ')}.`, {
-      hint: 'Finish the upgrade of the cluster.',
-    });
+  assertNodesHaveVersion('0.5.0', peers, 'Durable writes need');
 }
 
 /** Two owners of a volume could fail over to different slaves, and each write to its own copy. */

@@ -1,5 +1,4 @@
 import type { NamedRecord } from '../../app/record.ts';
-import { nodesWithout, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { EngineContext } from '../../engine/context.ts';
@@ -8,7 +7,6 @@ import { STEP_IDLE_TIMEOUT_MS } from '../../engine/operations/remote-steps.ts';
 import { MINUTE_MS, parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
-import { DATA_FILES_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { readCopyEvents, withCopyProgress } from '../containers/index.ts';
 import {
@@ -66,12 +64,6 @@ async function findTestingNode(deps: TestFailoverDeps, { name, record }: NamedRe
   const members = await deps.members();
   if (!liveMemberNames(members).includes(slave))
     throw refusal(`its replica ${slave} is not alive`, `Start ${slave}, or check its network connection.`);
-  // Failover tests came in the same version as data files.
-  if (nodesWithout(DATA_FILES_CAPABILITY, reportedPeers(deps.gossip, members)).includes(slave))
-    throw refusal(
-      `its replica ${slave} runs an older version of covey`,
-      'Finish the upgrade of the cluster.',
-    );
   return slave;
 }
 

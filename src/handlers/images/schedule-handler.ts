@@ -1,7 +1,6 @@
 import type { NamedRecord } from '../../app/record.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
 import { changeUpdateOverrides, updateScheduleOf } from '../../app/update-schedule.ts';
-import { nodesWithout, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
@@ -10,7 +9,6 @@ import { commonRequestFields } from '../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../engine/plan.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { updateScheduleText } from '../../lib/update-schedule-text.ts';
-import { REHEARSAL_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 
 /** Handles `ScheduleUpdates`. It only commits the record, from which the master reads its jobs. */
@@ -26,7 +24,6 @@ export function scheduleUpdatesHandler(deps: EngineContext): RpcHandlers['Cluste
         throw new CoveyError('refused', `${app} is a kept rehearsal, so it gets no updates.`, {
           hint: `Schedule the updates of ${found.record.trial.of} instead.`,
         });
-      await assertOverridesSupported(deps);
       const fields = commonRequestFields(call, request, emit);
       await runOperation(deps, { ...fields, app, kind: 'configure' }, async (operation) => {
         const existing = findApp(await loadRecords(deps.kv, operation.signal), app);
@@ -41,19 +38,6 @@ export function scheduleUpdatesHandler(deps: EngineContext): RpcHandlers['Cluste
         await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
       });
     });
-}
-
-/** An older master would follow the compose file, without a rehearsal or a minimum age. */
-async function assertOverridesSupported({ gossip, members }: EngineContext): Promise<void> {
-  const older = nodesWithout(REHEARSAL_CAPABILITY, reportedPeers(gossip, await members()));
-  if (older.length === 0) return;
-  throw new CoveyError(
-    'refused',
-    `Scheduling updates needs a newer version of covey on ${older.join(', ')}.`,
-    {
-      hint: 'Finish the upgrade of the cluster. Until then, use `x-covey.update` in the compose file.',
-    },
-  );
 }
 
 /** An update deploys the running commit, as the user who last deployed the app. */

@@ -1,17 +1,15 @@
 import { projectOf } from '../../app/identity.ts';
 import { type AppLink, linkAddressOf } from '../../app/links.ts';
 import { deployDirectory, type NamedRecord } from '../../app/record.ts';
-import { nodesWithout, reportedPeers } from '../../cluster/node-support.ts';
+import { assertNodesHaveVersion, reportedPeers } from '../../cluster/node-support.ts';
 import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../engine/operations/request.ts';
 import { createPlanBuilder, type Plan } from '../../engine/plan.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { LINKS_CAPABILITY } from '../../observed/facts.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { withoutRequestedLinks, withRequestedLink } from './requested-links.ts';
 
@@ -45,11 +43,7 @@ export function linkHandler(deps: EngineContext): RpcHandlers['Cluster']['Link']
 
 /** An older node would start the app without its relays, and would not forward a link. */
 async function assertLinksSupported({ gossip, members }: EngineContext): Promise<void> {
-  const older = nodesWithout(LINKS_CAPABILITY, reportedPeers(gossip, await members()));
-  if (older.length > 0)
-    throw new CoveyError('refused', `A link needs a newer version of covey on ${older.join(', ')}.`, {
-      hint: 'Finish the upgrade of the cluster.',
-    });
+  assertNodesHaveVersion('0.5.0', reportedPeers(gossip, await members()), 'A link needs');
 }
 
 /** A removal is committed first, so that it takes effect even if the app's node is down. */

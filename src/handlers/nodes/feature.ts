@@ -1,6 +1,6 @@
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
-import { reportedPeers } from '../../cluster/node-support.ts';
+import { cachedPeers, nodeVersionsOf, reportedPeers } from '../../cluster/node-support.ts';
 import { nodeRows } from '../../cluster/placement/cluster-nodes.ts';
 import { liveMemberNames, recordedAppsIn } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
@@ -22,7 +22,7 @@ import { createPlacementInputs } from './placement/placement-inputs.ts';
 import { recoverClusterHandler, recoveryPeerHandlers } from './recovery/handlers.ts';
 import type { NodeRecovery } from './recovery/node-recovery.ts';
 import { NODE_ACCESS_RULES } from './rules.ts';
-import { mixedVersionsSource, osUpdatesCheck } from './updates.ts';
+import { mixedVersionsSource, osUpdatesCheck, peerVersionsCheck } from './updates.ts';
 import { relayLeaseHandler } from './voters/lease-relay.ts';
 import { manageVoters, setConsulRoleHandler, VOTER_STABLE_AFTER_MS } from './voters/manager.ts';
 
@@ -92,7 +92,7 @@ export function nodesFeature(
         ...recoveryPeerHandlers(recoveryDeps, network.firewall.onCallFrom),
       },
     },
-    checks: network.checks,
+    checks: [...network.checks, peerVersionsCheck(() => nodeVersionsOf(cachedPeers(gossip)))],
     tasks: {
       'node status': observer.run,
       'cluster recovery': recovery.run,

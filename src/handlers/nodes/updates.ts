@@ -1,9 +1,16 @@
 // Reports nodes that need `covey cluster reboot` or `covey cluster upgrade`.
+
 import { join } from 'node:path';
 import { z } from 'zod';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import { type Check, combineFindings, type Finding, okFinding, warningFinding } from '../../lib/check.ts';
 import { readIfExists } from '../../lib/files.ts';
+import {
+  describeUnsupportedNodes,
+  type NodeVersion,
+  OLDEST_PEER_VERSION,
+  UPGRADE_PATH_HINT,
+} from '../../lib/peer-versions.ts';
 import type { ProblemSource } from '../feature.ts';
 
 /** The file that node/os-updates writes on the host. The peer's container has no access to apt. */
@@ -43,7 +50,26 @@ function describeUpdates({
   return { ...combineFindings(findings), osUpdates: { securityUpdates, rebootRequired } };
 }
 
+/** The finding is only a warning, because an upgrade or a repair of this node waits until it has no error. */
+export const peerVersionsCheck = (listNodes: () => readonly NodeVersion[]): Check => ({
+  name: 'versions',
+  hint: 'Run `covey version` to list the versions of the nodes.',
+  async run() {
+    const message = describeUnsupportedNodes(listNodes());
+    return message
+      ? warningFinding(message, UPGRADE_PATH_HINT)
+      : okFinding(`no node is older than ${OLDEST_PEER_VERSION}`);
+  },
+});
+
 export const mixedVersionsSource: ProblemSource = ({ nodes }) => {
+  const unsupported = describeUnsupportedNodes(
+    nodes.map(({ name = '', version = '' }) => ({ name, version })),
+  );
+  if (unsupported) {
+    const message = `${unsupported} Apps keep running, but deploys and most other changes are rejected.`;
+    return [[statusProblem('peer-too-old', { message, fix: UPGRADE_PATH_HINT })]];
+  }
   const byVersion = Map.groupBy(
     nodes.filter(({ version }) => version),
     ({ version, commit }) => (commit ? `${version} (${commit})` : version),

@@ -6,7 +6,7 @@ import type { ReportStepProgress } from '../../engine/actions/action.ts';
 import type { CopyReleaseFromNode } from '../../engine/actions/fetch.ts';
 import type { ReleaseChunk__Output } from '../../generated/covey/v1/ReleaseChunk.ts';
 import { formatSize } from '../../lib/bytes.ts';
-import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
@@ -49,8 +49,7 @@ const IDLE_TIMEOUT_MS = 60_000;
 const REPORT_INTERVAL_BYTES = 10 * 1024 * 1024;
 
 /**
- * Returns a function that fetches a release over a raw stream. It falls back to gRPC without TLS,
- * and for peers of version 0.1.0.
+ * Returns a function that fetches a release over a raw stream. It falls back to gRPC without TLS.
  */
 export function createReleaseFetcher(
   deps: PeerDirectory & {
@@ -69,7 +68,7 @@ export function createReleaseFetcher(
   };
 
   return async (node, release, into, options) => {
-    const socket = await deps.open?.(node, options.signal).catch(ignoreCode('not-found'));
+    const socket = await deps.open?.(node, options.signal);
     if (socket) await fetchOverStream(socket, { node, release, into }, options);
     else await fetchOverGrpc(node, release, into, options);
   };

@@ -30,8 +30,7 @@ export async function findReleaseDirectory(
 }
 
 /**
- * Handles the Peer call `Release`, which sends a release to a node that runs version 0.1.0 or has
- * no certificates.
+ * Handles the Peer call `Release`, which sends a release to a node that has no certificates.
  */
 export function releaseHandler(deps: ReleaseDeps): RpcHandlers['Peer']['Release'] {
   return async function* (request, { signal }) {

@@ -11,5 +11,4 @@ export {
   loadAppOwner,
   resolveAppIdentity,
   tenantOriginalOf,
-  tenantPolicyUnsupportedError,
 } from './ownership.ts';

@@ -126,7 +126,7 @@ export function checkOwnerQuotas(
 /**
  * Returns the error for a node whose peer would accept a tenant's release without validating it.
  */
-export function tenantPolicyUnsupportedError(node: string): CoveyError {
+function tenantPolicyUnsupportedError(node: string): CoveyError {
   return new CoveyError(
     'refused',
     `${node} runs an older version of covey, which cannot check a tenant's app against the tenant policy.`,

@@ -11,12 +11,7 @@ import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts
 import { isServiceVariable } from '../../app/settings/service-variables.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
-import {
-  assertServiceVariablesSupported,
-  assertSettingsSupported,
-  assertTemplatesSupported,
-  reportedPeers,
-} from '../../cluster/node-support.ts';
+import { assertNodesHaveVersion, hasVersion, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import {
   type AppRecords,
@@ -34,7 +29,6 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { HOST_SITES_CAPABILITY, STORED_CONFIGS_CAPABILITY } from '../../observed/facts.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import {
@@ -175,21 +169,19 @@ async function completeSpec(
   const { tenant, dryRun, signal } = operation;
   const { spec, owner, members } = resolved;
   let { settings } = spec;
-  const isSupported = (capability: string) =>
-    reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
-      peer ? peer.capabilities?.includes(capability) : isDown,
-    );
+  const isUpgraded = reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
+    peer ? hasVersion('0.5.0', peer.version) : isDown,
+  );
   // An import copies directories only.
   if (!request.import && !existing?.record.importing) {
-    settings = await withDataFiles(deps, settings, { operation, existing, members });
-    if (isSupported(STORED_CONFIGS_CAPABILITY)) settings = { ...settings, stores_configs: true };
+    settings = await withDataFiles(deps, settings, { operation, existing });
+    if (isUpgraded) settings = { ...settings, stores_configs: true };
   }
   // A change of the variables or domains must not move a served container to another network. Nor may
   // a deploy open the port of a private site on the master.
   const mayChangeNetworks =
     !existing?.record.domains.length || (Boolean(request.source) && !hasRestrictedSite(existing.record));
-  if (mayChangeNetworks && isSupported(HOST_SITES_CAPABILITY))
-    settings = { ...settings, keeps_host_network: true };
+  if (mayChangeNetworks && isUpgraded) settings = { ...settings, keeps_host_network: true };
   if (request.variables) {
     const { variables: current, ...others } = settings;
     const scope = { app, owner: owner?.name };
@@ -234,10 +226,8 @@ async function resolveUp(
   const identity = resolveAppIdentity(tenant, stored ?? namedAppSource(app), records);
 
   const members = await deps.members();
-  const peers = reportedPeers(deps.gossip, members);
-  assertSettingsSupported(peers, records);
-  if (settings.source?.kind === 'upload' && settings.source.template) assertTemplatesSupported(peers);
-  if (assignedVariablesOf(request).some(isServiceVariable)) assertServiceVariablesSupported(peers);
+  if (assignedVariablesOf(request).some(isServiceVariable))
+    assertNodesHaveVersion('0.5.0', reportedPeers(deps.gossip, members), 'A variable for one service needs');
   if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)

@@ -11,8 +11,6 @@ export interface PeerClocks {
    * the duration of the exchange.
    */
   recordReply(node: string, time: number, roundTripMs: number): void;
-  /** Returns false if the node's last reply had no time, as with peers of older versions. */
-  reportsTime(node: string): boolean;
   /**
    * Converts a timestamp from `node`'s clock to this node's clock, in Unix milliseconds. The
    * event's age is fixed at the first call and then grows with the uptime, even if either clock is
@@ -48,8 +46,6 @@ export function createPeerClocks({
    * For each node, the time on its clock when this machine booted, and the margin of error in ms.
    */
   const clocks = new Map<string, { atBoot: number; error: number }>();
-  /** The nodes whose replies contain no time. */
-  const withoutTime = new Set<string>();
   /** For each event, this machine's uptime when it happened, or null if that is unknown. */
   const events = new Map<string, { node: string; at: number; atBoot: number | null }>();
 
@@ -60,15 +56,9 @@ export function createPeerClocks({
 
   return {
     recordReply: (node, reportedTime, roundTripMs) => {
-      if (reportedTime === 0) {
-        withoutTime.add(node);
-        clocks.delete(node);
-        return;
-      }
-      withoutTime.delete(node);
+      if (reportedTime === 0) return;
       clocks.set(node, { atBoot: reportedTime + roundTripMs / 2 - time.now(), error: roundTripMs / 2 });
     },
-    reportsTime: (node) => !withoutTime.has(node),
     toLocalTime: (node, eventKey, at) => {
       if (at === 0) return at;
       const uptime = time.now();
@@ -97,7 +87,6 @@ export function createPeerClocks({
     },
     retainOnly: (nodes) => {
       for (const node of clocks.keys()) if (!nodes.has(node)) clocks.delete(node);
-      for (const node of withoutTime) if (!nodes.has(node)) withoutTime.delete(node);
       for (const [eventKey, { node }] of events) if (!nodes.has(node)) events.delete(eventKey);
     },
   };

@@ -20,27 +20,6 @@ import { sleep } from '../../lib/sleep.ts';
 import { withTimeout } from '../../lib/timeout.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import {
-  ADDRESS_RULES_CAPABILITY,
-  APP_SETTINGS_CAPABILITY,
-  CONSUL_ROLE_CAPABILITY,
-  DATA_FILES_CAPABILITY,
-  DATABASES_CAPABILITY,
-  DURABLE_WRITES_CAPABILITY,
-  GATED_REPLICATION_CAPABILITY,
-  HOST_SITES_CAPABILITY,
-  LEASE_CONFIRMATION_CAPABILITY,
-  LEASE_TERMS_CAPABILITY,
-  LINKS_CAPABILITY,
-  OFFLINE_PREVIEW_CAPABILITY,
-  PROXY_TLS_CAPABILITY,
-  REHEARSAL_CAPABILITY,
-  RESTRICTED_TOKENS_CAPABILITY,
-  SERVICE_VARIABLES_CAPABILITY,
-  SITE_USERS_CAPABILITY,
-  STORED_CONFIGS_CAPABILITY,
-  TEMPLATES_CAPABILITY,
-} from '../../observed/facts.ts';
 import { createFactPublisher } from '../../observed/node-facts.ts';
 import type { PeerChannels } from '../../rpc/channels.ts';
 import { connectionTo } from '../../rpc/peer-client.ts';
@@ -48,6 +27,19 @@ import { peerMethods } from '../../rpc/proto.ts';
 import { createPeerClocks } from './clocks.ts';
 import { createNodeContacts, reachFacts } from './contacts.ts';
 import { createGossipPeers } from './peers.ts';
+
+/** A peer of 0.4.0 checks for these instead of the version. Add none. */
+const CAPABILITIES_FOR_0_4_0 = [
+  'app-settings',
+  'consul-role',
+  'proxy-tls',
+  'data-files',
+  'databases',
+  'lease-confirmation',
+  'rehearsal',
+  'offline-previews',
+  'templates',
+];
 
 /** The average time between two exchanges. Each delay is 0.5 to 1.5 times this. */
 const ROUND_INTERVAL_MS = 1_000;
@@ -96,27 +88,7 @@ export function createNodeGossip(deps: {
   const peerFact = {
     version,
     commit: programCommit(),
-    capabilities: [
-      APP_SETTINGS_CAPABILITY,
-      CONSUL_ROLE_CAPABILITY,
-      PROXY_TLS_CAPABILITY,
-      DATA_FILES_CAPABILITY,
-      ADDRESS_RULES_CAPABILITY,
-      DATABASES_CAPABILITY,
-      LEASE_CONFIRMATION_CAPABILITY,
-      REHEARSAL_CAPABILITY,
-      SITE_USERS_CAPABILITY,
-      RESTRICTED_TOKENS_CAPABILITY,
-      OFFLINE_PREVIEW_CAPABILITY,
-      TEMPLATES_CAPABILITY,
-      LINKS_CAPABILITY,
-      HOST_SITES_CAPABILITY,
-      DURABLE_WRITES_CAPABILITY,
-      STORED_CONFIGS_CAPABILITY,
-      LEASE_TERMS_CAPABILITY,
-      GATED_REPLICATION_CAPABILITY,
-      SERVICE_VARIABLES_CAPABILITY,
-    ],
+    capabilities: CAPABILITIES_FOR_0_4_0,
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),
     ...(deps.zone && { zone: deps.zone }),
@@ -243,7 +215,7 @@ export function createNodeGossip(deps: {
     // Until Consul has listed the members, assume that there are other nodes.
     clock: memoizeUntilAwait(() => ({
       ...clocks.compare(),
-      hasOthers: !peers.members() || [...peers.others().keys()].some(clocks.reportsTime),
+      hasOthers: !peers.members() || peers.others().size > 0,
     })),
     publish,
     leave: () => {

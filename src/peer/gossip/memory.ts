@@ -154,7 +154,6 @@ export function createClusterMemory(deps: {
     waitingOrders: (name) => factsOf(name)?.waitingOrders ?? [],
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
     failingSites: (name) => factsOf(name)?.failingSites ?? [],
-    capabilities: (name) => factsOf(name)?.peer?.capabilities ?? [],
     pausedApps: (name) => factsOf(name)?.pausedApps ?? [],
     changes: changed.changes,
   };

@@ -55,8 +55,6 @@ export async function openNodeTlsNegotiation(deps: {
   /** The peer's current certificates, which change at a renewal. Undefined without TLS. */
   tls: TlsKeys | undefined;
   kv: Pick<Kv, 'watch' | 'put'>;
-  /** Returns the reachable nodes whose version cannot encrypt, as after a downgrade. */
-  olderNodes: () => readonly string[];
   logger: Pick<Logger, 'error' | 'warn' | 'info'>;
   now?: () => number;
 }): Promise<NodeTlsNegotiation> {
@@ -122,14 +120,11 @@ export async function openNodeTlsNegotiation(deps: {
   }
 
   async function publish(signal: AbortSignal): Promise<void> {
-    // An older version cannot withdraw the announcement from before its downgrade.
-    const values = new Map(deps.olderNodes().map((name) => [name, NO_TLS]));
-    if (live) values.set(node, live.announcement);
-    for (const [name, value] of values) {
-      const isNeeded = value.ca !== '' || announcements.has(name);
-      if (inConsul && isNeeded && !isDeepStrictEqual(inConsul.get(name), value))
-        await kv.put(`${PROXY_TLS_PREFIX}${name}`, JSON.stringify(value), signal);
-    }
+    if (!live || !inConsul) return;
+    const { announcement } = live;
+    const isNeeded = announcement.ca !== '' || announcements.has(node);
+    if (isNeeded && !isDeepStrictEqual(inConsul.get(node), announcement))
+      await kv.put(`${PROXY_TLS_PREFIX}${node}`, JSON.stringify(announcement), signal);
   }
 
   function report({ encryptsTo }: TlsAnnouncement): void {

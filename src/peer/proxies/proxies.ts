@@ -69,8 +69,6 @@ export async function startProxies(deps: {
   members: ConsulMembers;
   /** The peer's current certificates. Undefined if the peers do not use TLS. */
   tls: TlsKeys | undefined;
-  /** Returns the reachable nodes whose version cannot encrypt the traffic between proxies. */
-  olderNodes: () => readonly string[];
   logger: Logger;
   signal: AbortSignal;
   /** Receives all containers on the machine whenever one changes. */

@@ -102,11 +102,8 @@ const DATA_WARNINGS = [
   'release-directory-writable',
   'unprotected-writes',
 ];
-/** Peers of 0.2.0 send these warnings without a reason. */
-const OLD_DATA_WARNING = /not replicated|the next release begins without/;
 
-const leavesDataBehind = ({ reason, message }: Problem): boolean =>
-  reason === 'unclassified' ? OLD_DATA_WARNING.test(message) : DATA_WARNINGS.includes(reason);
+const leavesDataBehind = ({ reason }: Problem): boolean => DATA_WARNINGS.includes(reason);
 
 /** Moves an app at its running commit, unless it has already left the move's source. */
 export async function moveApp(

@@ -4,7 +4,7 @@ import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/Ap
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
-import { type ClusterCalls, isUnknownCall } from '../calls.ts';
+import type { ClusterCalls } from '../calls.ts';
 import { prepareDrain } from '../drain.ts';
 import { moveApp, planEvacuation } from './evacuation.ts';
 import {
@@ -162,17 +162,12 @@ async function waitForNode(
 async function restoreCordon({ node, calls, signal }: NodeMaintenance, cordon: string): Promise<void> {
   if (cordon === 'drained') return;
   const set = (value: string) => calls.call('Cordon', { node, cordon: value }, signal);
-  try {
-    await set(cordon === '' ? 'none' : 'undrained').catch((thrown) => {
-      // A peer of 0.4.0 returns a node to DNS only if its cordon is lifted.
-      if (asCoveyError(thrown).code === 'invalid') return set('none');
-      throw thrown;
-    });
-    if (cordon !== '') await set(cordon);
-  } catch (thrown) {
-    // Peers of 0.2.0 have no cordons.
-    if (!isUnknownCall(thrown)) throw thrown;
-  }
+  await set(cordon === '' ? 'none' : 'undrained').catch((thrown) => {
+    // A peer of 0.4.0 returns a node to DNS only if its cordon is lifted.
+    if (asCoveyError(thrown).code === 'invalid') return set('none');
+    throw thrown;
+  });
+  if (cordon !== '') await set(cordon);
 }
 
 async function moveBack(

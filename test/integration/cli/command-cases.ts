@@ -25,17 +25,30 @@ export const commandCases: Record<string, Case> = {
   },
   adopt: {
     args: ['shop', '--yes'],
-    handlers: { Apps: async () => ({ apps: [{ name: 'shop' }] }), Settings: async () => ({}), Up: operation },
+    handlers: {
+      Apps: async () => ({ apps: [{ name: 'shop' }] }),
+      Settings: async () => ({}),
+      Nodes: async () => ({ checksProxyLabels: true }),
+      Up: operation,
+    },
     lastLine: deployOutcome,
   },
   volume: {
     args: ['add', 'shop', './exports', '--yes'],
-    handlers: { Settings: async () => ({ hasSettings: true }), Up: operation },
+    handlers: {
+      Settings: async () => ({ hasSettings: true }),
+      Nodes: async () => ({ checksProxyLabels: true }),
+      Up: operation,
+    },
     lastLine: deployOutcome,
   },
   domain: {
     args: ['add', 'shop', 'shop.example.com', '--yes'],
-    handlers: { Settings: async () => ({ hasSettings: true }), Up: operation },
+    handlers: {
+      Settings: async () => ({ hasSettings: true }),
+      Nodes: async () => ({ checksProxyLabels: true }),
+      Up: operation,
+    },
     lastLine: deployOutcome,
   },
   env: {

@@ -29,13 +29,6 @@ import { upHandler } from '../../../src/handlers/up/up-handler.ts';
 import { nodeSnapshotsHandler } from '../../../src/handlers/volumes/snapshots.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
-import {
-  APP_SETTINGS_CAPABILITY,
-  DATA_FILES_CAPABILITY,
-  OFFLINE_PREVIEW_CAPABILITY,
-  REHEARSAL_CAPABILITY,
-  TEMPLATES_CAPABILITY,
-} from '../../../src/observed/facts.ts';
 import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
@@ -131,16 +124,9 @@ export async function startDeployNode(options: {
     },
     undo: ({ action }, result, step) => actions.undo(action, result, stepOptions(step.signal)),
   };
-  const capabilities = [
-    APP_SETTINGS_CAPABILITY,
-    DATA_FILES_CAPABILITY,
-    OFFLINE_PREVIEW_CAPABILITY,
-    TEMPLATES_CAPABILITY,
-    REHEARSAL_CAPABILITY,
-  ];
   const listSnapshots = nodeSnapshotsHandler({ store, engine });
   const facts = {
-    entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }],
+    entries: [{ key: 'peer', value: JSON.stringify({ version: '0.4.0', address: '' }) }],
   };
   const context = fakeContext({
     node: 'n1',
@@ -185,6 +171,7 @@ export async function startDeployNode(options: {
       MakeToken: makeTokenHandler({ kv, logger, authority: () => tls.ca, listPeers: () => [] }),
       Apps: appsHandler(deps),
       App: appHandler(deps),
+      Nodes: async () => ({ checksProxyLabels: true }),
       BaseDomain: async () => ({}),
       Settings: settingsHandler(deps),
       Push: pushHandler(deps),

@@ -95,12 +95,9 @@ it('moves all nodes through each state with one key, and resumes after a failure
   expect(await readLog()).toHaveLength(7);
 });
 
-it.each([
-  ['the subject', { subject: '10.0.0.2' }],
-  ['the text of a 0.3.0 peer', { found: 'the agent responds, the leader is 10.0.0.2:8300' }],
-])("restarts Consul's leader first if %s names it", async (_, leader) => {
+it("restarts Consul's leader first", async () => {
   await createMachines('a', 'b');
-  const doctor = JSON.stringify({ findings: [{ ...CONSUL_OK, ...leader }, CONSUL_OPEN] });
+  const doctor = JSON.stringify({ findings: [{ ...CONSUL_OK, subject: '10.0.0.2' }, CONSUL_OPEN] });
   for (const name of ['a', 'b']) await writeFile(machinePath(name, 'doctor'), doctor);
   await writeFile(machinePath('b', 'facts'), 'nodeAddress=10.0.0.2\n', { flag: 'a' });
   await secureMachines('a', 'b');

@@ -45,7 +45,7 @@ async function run(
     App: call,
     Follow: call,
     Maintenance: call,
-    MakeToken: async ({ deployApp }) => ({ ...select(deployApp), token: { deployApp } }),
+    MakeToken: async ({ deployApp }) => ({ ...select(deployApp), token: { deployApp, restricted: true } }),
     Outdated: call,
     SiteCertificates: call,
     Releases: call,
@@ -86,7 +86,7 @@ async function run(
     Up: stream,
     Watch: stream,
     Apps: async () => ({ apps: deployed }),
-    Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }] }),
+    Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }], checksProxyLabels: true }),
     Backups: async (request) => ({ ...select(request.app), backups: rows }),
     History: async (request) => ({
       ...select(request.app),

@@ -305,13 +305,10 @@ const planWith = (reason: string): Plan => ({
   warningDetails: [{ kind: 'lifecycle', reason, message: 'shop is stopped.' }],
 });
 
-test('covey up --no-start deploys only if the peer plans to leave the app stopped', async () => {
+test('covey up --no-start asks the peer to leave the app stopped', async () => {
   const args = ['up', await createProject(FILES), '--no-start', '--yes'];
   const current = await run(args, { plan: planWith('stays-stopped') });
   expect(current.requests.at(-1)).toMatchObject({ noStart: true, planOnly: false });
-  const older = await run([...args, '--json']);
-  expect(older.stdout + older.stderr).toContain('too old for `--no-start`');
-  expect(older.requests).toMatchObject([{ planOnly: true }]);
 });
 
 test('covey up --no-start does not stop a running app without a confirmation', async () => {
@@ -334,12 +331,12 @@ test("covey up reports once that an image's volume is replicated", async () => {
   expect([later.stderr, later.stdout.includes(path)]).toEqual(['', false]);
 });
 
-test('a project from git with proxy labels is refused if the peer is older, even without its version', async () => {
+test('covey up is refused with the upgrade path if the peer is too old, even without its version', async () => {
   const args = ['up', 'https://git.example.com/shop', '--branch', 'main', '--domain', 'a.test', '--yes'];
   const plan = { ...PLAN, summary: { ...PLAN.summary, suggestedDomains: ['a.test=web:80'] } };
   const refused = await run(args, { plan, nodes: { nodes: [{ name: 'node2' }] } });
   expect(refused).toMatchObject({
-    stderr: expect.stringContaining('newer version'),
+    stderr: expect.stringContaining('Upgrade to 0.4.0 first'),
     requests: [{ planOnly: true }],
   });
   expect(await run(args, { plan })).toMatchObject({ exitCode: 0, requests: [{}, { planOnly: false }] });

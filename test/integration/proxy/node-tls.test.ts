@@ -46,10 +46,7 @@ const GET = 'GET / HTTP/1.1\r\nHost: site.test\r\nConnection: close\r\n\r\n';
 const signal = AbortSignal.timeout(900_000);
 const logger = createLogger({ level: 'error' });
 const cleanup = new AsyncDisposableStack();
-const peers = new Map<
-  Name,
-  { stop(): Promise<void>; isOld: boolean; isCurrent(): boolean; finding(): unknown }
->();
+const peers = new Map<Name, { stop(): Promise<void>; isCurrent(): boolean; finding(): unknown }>();
 let nodes: Record<Name, Node>;
 let keys: Record<Name, TlsKeys>;
 let kv: Kv;
@@ -136,12 +133,9 @@ async function startPeer(node: Name, { isOld = false, isInsecure = false } = {})
   await peers.get(node)?.stop();
   const { state } = nodes[node].settings;
   const stopping = new AbortController();
-  const olderNodes = () => NAMES.filter((name) => peers.get(name)?.isOld);
   const now = () => Date.now() + clockOffsetMs;
   const tls = isInsecure ? undefined : keys[node];
-  const nodeTls = isOld
-    ? undefined
-    : await openNodeTlsNegotiation({ node, state, tls, kv, olderNodes, logger, now });
+  const nodeTls = isOld ? undefined : await openNodeTlsNegotiation({ node, state, tls, kv, logger, now });
   const haproxySettings = { ...haproxyDefaults, proof: NODE_SECRET, nameserver };
   const applier = nodeApplier(node, nodes[node], state, { haproxySettings, ...(nodeTls && { nodeTls }) });
   const served = createServedRoutes();
@@ -153,7 +147,7 @@ async function startPeer(node: Name, { isOld = false, isInsecure = false } = {})
     stopping.abort();
     await Promise.all([running, routes.idle()]);
   };
-  peers.set(node, { stop, isOld, isCurrent, finding: () => nodeTls?.finding() });
+  peers.set(node, { stop, isCurrent, finding: () => nodeTls?.finding() });
   const common = {
     repo_url: 'https://git.example.com/a',
     branch: 'master',
@@ -488,10 +482,4 @@ it('a node with the setting `insecure` exchanges unencrypted traffic with the ot
   await vi.waitFor(expectAllPathsWork, WAIT);
   await startPeer('n2');
   await untilMode('encrypts');
-});
-
-it('a downgraded node becomes reachable again', async () => {
-  await startPeer('n2', { isOld: true });
-  await untilMode('plain');
-  await vi.waitFor(expectAllPathsWork, WAIT);
 });

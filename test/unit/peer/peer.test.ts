@@ -117,6 +117,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'os updates',
     'connections',
     'firewall',
+    'versions',
   ]);
   const prefixes = features.flatMap(({ appKeyPrefix }) => appKeyPrefix ?? []);
   expect(prefixes.toSorted()).toEqual(APP_KEY_PREFIXES.toSorted());

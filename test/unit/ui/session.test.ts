@@ -27,23 +27,15 @@ function planWith(connection: object, request: object): Promise<object[]> {
 }
 
 test.each([
-  ['0.3.0', ['a.example.com'], { addDomains: ['a.example.com'] }, 'rejected'],
-  ['0.3.0', [], { addDomains: ['a.example.com'], protect: ['a.example.com'] }, 'rejected'],
-  ['0.3.0', [], { addDomains: ['a.example.com'] }, 'fulfilled'],
-  ['0.3.0', ['a.example.com'], { unpublish: [80] }, 'fulfilled'],
-  ['0.4.0', ['a.example.com'], { addDomains: ['a.example.com'] }, 'fulfilled'],
-])(
-  'with a node of %s and the labelled hosts %j, the plan of %j is %s',
-  async (version, suggestedDomains, up, status) => {
-    const call = async ({ path }: { path: string }) =>
-      path.endsWith('/Nodes')
-        ? { checksProxyLabels: version !== '0.3.0' }
-        : { plan: { summary: { suggestedDomains } } };
-    expect(await Promise.allSettled([planWith({ call }, { up })])).toMatchObject([
-      { status, ...(status === 'rejected' && { reason: { code: 'refused' } }) },
-    ]);
-  },
-);
+  ['0.3.0', 'rejected'],
+  ['0.4.0', 'fulfilled'],
+])('with a peer of %s, the plan of an `Up` is %s', async (version, status) => {
+  const call = async ({ path }: { path: string }) =>
+    path.endsWith('/Nodes') ? { checksProxyLabels: version !== '0.3.0' } : { plan: {} };
+  expect(await Promise.allSettled([planWith({ call }, { up: { unpublish: [80] } })])).toMatchObject([
+    { status, ...(status === 'rejected' && { reason: { code: 'refused' } }) },
+  ]);
+});
 
 test.each([
   ['rename', 'Rename'],

@@ -1,9 +1,7 @@
-import { Metadata, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWarning } from '../../../src/lib/warnings.ts';
-import { fromServiceError } from '../../../src/rpc/status.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../../../src/workflows/drain.ts';
 import { planWarningFields } from '../../../src/workflows/warnings.ts';
@@ -130,17 +128,6 @@ test('a drain cordons the node first, and moves nothing if its traffic cannot be
   const { drain, called, requests } = clusterWithFailing('WithdrawTraffic', new CoveyError('refused', 'No.'));
   await expect(drain()).rejects.toMatchObject({ code: 'refused' });
   expect([called.slice(2), requests]).toEqual([['Cordon', 'WithdrawTraffic'], []]);
-});
-
-test('a drain moves the apps through an older peer that has no cordons', async () => {
-  const unimplemented = Object.assign(new Error(), {
-    code: status.UNIMPLEMENTED,
-    details: '',
-    metadata: new Metadata(),
-  });
-  const { drain, requests } = clusterWithFailing('Cordon', fromServiceError(unimplemented, 'n1'));
-  await drain();
-  expect(requests).toHaveLength(2);
 });
 
 test.each([

@@ -203,7 +203,6 @@ it('leaves stopped apps and, with permission, apps with unreplicated data on the
 it.each([
   { warningDetails: [{ reason: 'volume-not-moved', message: '' }] },
   { warningDetails: [{ reason: 'release-directory-writable', message: '' }] },
-  { warnings: ['files is not replicated: it is removed from a, and b gets an empty one.'] },
 ])('does not move an app whose plan leaves data behind: %j', async (plan) => {
   const { calls } = Object.assign(createCluster([app('wiki')]), { plan });
   expect(await planEvacuation(calls, 'a', signal)).toMatchObject({ moves: [], staying: [{ app: 'wiki' }] });
@@ -256,7 +255,7 @@ it.each([
   'the plan for all nodes lists an app with unreplicated data (downtime allowed: %s)',
   async (allowsDowntime, problems) => {
     const { calls, nodes, log } = createCluster([app('wiki', { unreplicated: ['/srv/wiki'] })]);
-    const all = nodes.map((node) => ({ node }));
+    const all = nodes.map((node) => ({ node: { ...node, voter: true }, facts: { version: '0.4.0' } }));
     const job = { describe: () => 'upgrade', problem: ignore };
     const plan = await planRolling(
       job,
@@ -265,5 +264,24 @@ it.each([
     );
     expect([plan.problems, log]).toEqual([problems, []]);
     expect(rollingPlanLines(plan)).toContain('  wiki stays: Its data in /srv/wiki is not replicated.');
+  },
+);
+
+it.each([
+  ['its peer', { node: { name: 'b', version: '0.3.0' }, facts: { version: '' } }],
+  ['its files, because its peer is down', { node: { name: 'b', version: '' }, facts: { version: '0.3.0' } }],
+])(
+  'a rolling command has only the upgrade path as its problem if a node is too old by %s',
+  async (_, old) => {
+    const all = [{ node: { name: 'a', version: '0.4.0' }, facts: { version: '0.4.0' } }, old];
+    const job = { describe: () => 'upgrade', problem: ignore };
+    for (const isResumed of [false, true]) {
+      const { problems } = await planRolling(
+        job,
+        { calls: {}, all, pending: all, allowsDowntime: true, isResumed },
+        signal,
+      );
+      expect(problems).toEqual([expect.stringMatching(/but b runs 0\.3\.0\. Upgrade to 0\.4\.0 first/)]);
+    }
   },
 );

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { CoveyError } from '../../../src/lib/errors.ts';
 import { withdrawTraffic } from '../../../src/workflows/withdraw-traffic.ts';
 
 async function run(replyAt: (now: number) => object, waits = true) {
@@ -29,9 +28,6 @@ test('fails if the provider stays down, and only warns if it must not wait', asy
   });
 });
 
-test('does nothing if nothing is configured or the peer is older', async () => {
-  const older = () => {
-    throw new CoveyError('failed', 'Not implemented.', { cause: { code: 12 } });
-  };
-  for (const reply of [() => ({}), older]) expect(await run(reply)).toEqual({ events: [], elapsed: 0 });
+test('does nothing if nothing is configured', async () => {
+  expect(await run(() => ({}))).toEqual({ events: [], elapsed: 0 });
 });

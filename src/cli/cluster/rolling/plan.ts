@@ -1,4 +1,5 @@
 import { asCoveyError } from '../../../lib/errors.ts';
+import { unsupportedNodeProblems } from '../../../lib/peer-versions.ts';
 import type { ClusterCalls } from '../../../workflows/calls.ts';
 import { type Evacuation, planEvacuation } from '../../../workflows/rolling/evacuation.ts';
 import { findClusterObstacles } from '../../../workflows/rolling/readiness.ts';
@@ -41,6 +42,10 @@ export async function planRolling(
     moves: [],
     staying: [],
   }));
+  const unsupported = unsupportedNodeProblems(
+    all.map(({ node, facts }) => ({ name: node.name, version: node.version || facts.version })),
+  );
+  if (unsupported.length > 0) return { nodes, problems: unsupported };
   const problems = pending.flatMap((target) => job.problem(target) ?? []);
   if (isResumed || pending.length === 0) return { nodes, problems };
   problems.push(...(await findClusterObstacles(calls, signal)));
@@ -52,8 +57,7 @@ export async function planRolling(
       problems.push(asCoveyError(thrown).message);
     }
   }
-  // Peers of 0.2.0 do not report voters, and all their nodes vote.
-  const voters = all.filter(({ node }) => node.voter).length || all.length;
+  const voters = all.filter(({ node }) => node.voter).length;
   const downtime = [
     ...(voters < MIN_VOTERS
       ? ['Consul has fewer than three voters, so it has no majority while one restarts.']

@@ -1,3 +1,4 @@
+import { isOlderVersion } from '../../../lib/peer-versions.ts';
 import { version } from '../../../lib/version.ts';
 import { archiveNodeFiles } from '../files.ts';
 import { copyNodeFiles, runInstaller } from '../installer.ts';
@@ -15,7 +16,7 @@ export async function upgradeJob(): Promise<RollingJob> {
     problem({ node, facts }) {
       if (facts.files === 'other')
         return `${node.name} was installed from a clone of covey. Upgrade it manually (docs/guides/upgrades.md, "Upgrade a single node").`;
-      if (node.version.localeCompare(version, 'en', { numeric: true }) > 0)
+      if (isOlderVersion(version, node.version))
         return `${node.name} runs ${node.version}, which is newer than this CLI (${version}). Install the newer CLI.`;
       return undefined;
     },

@@ -1,9 +1,8 @@
-import { projectModelSchema } from '../../../app/settings/model.ts';
 import { appNameFrom, assertNewAppName } from '../../../app/settings/name.ts';
 import { defaultDriver } from '../../../config/schema.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { assertAddressesSupported } from '../../../rpc/address-support.ts';
-import { assertLabelsSupported } from '../../../rpc/label-support.ts';
+import { assertPeerSupported } from '../../../rpc/peer-support.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { listApps, loadAppSettings } from '../../names/resolve.ts';
 import { terminalPrompt } from '../../prompt.ts';
@@ -69,7 +68,7 @@ export async function analyzeImport(context: ImportContext, scratch: string): Pr
   const prompt = flags.yes ? undefined : terminalPrompt(signal);
   const analysis = await analyzeDirectory(source, { ...app, prompt }, signal);
   assertDeployable({ ...analysis, result: { ...analysis.result, dir: importSourceOf(context) } });
-  if (flags.protect || analysis.result.summary?.siteLabels.length) await assertLabelsSupported(session);
+  await assertPeerSupported(session);
   if (flags.protectFrom) await assertAddressesSupported(session);
   if (flags.rehearse) {
     assertOnlyChosenStorage(analysis.result.summary?.paths ?? [], flags.share ?? []);
@@ -87,7 +86,7 @@ function importOnlyFlags(
 ): { data: string[]; unpublish: number[]; emptied: string[] } {
   const { paths = [], ports = [] } = result.summary ?? {};
   const accepted = [...(flags.leave ?? []), ...(flags.hostPath ?? []), ...(flags.cache ?? [])];
-  const services = Object.keys(projectModelSchema.parse(config ?? {}).services);
+  const services = Object.keys(config?.services ?? {});
   const input = { root: project.root, containers: currentContainersOf(project), paths, accepted };
   const closed = flags.rehearse ? portsClosedInRehearsal(ports, flags.publish ?? []) : [];
   const located = (result.release?.outside?.storage ?? []).map(({ key }) => key);

@@ -7,7 +7,6 @@ import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { findFullRestartReason } from '../../../engine/planner/replacement-rules.ts';
 import { findSecretChanges } from '../../secrets/index.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
-import { olderNodes } from './writes-guard.ts';
 
 /**
  * Finds out which services a deploy has to replace. Returns undefined unless an app with settings gets
@@ -21,7 +20,7 @@ export async function compareWithRunning(
   const { operation, spec, old, record, release } = deploy;
   if (!old || old.master !== record.master) return undefined;
   if ([old, record].some((each) => !userSettingsOf(each) || isAppStopped(each))) return undefined;
-  const restartsAll = findFullRestartReason(input) ?? findOlderNodesReason(deps, deploy);
+  const restartsAll = findFullRestartReason(input);
   if (restartsAll !== undefined) return { restartsAll };
   const { name, project } = spec.identity;
   const secrets = await findSecretChanges(deps.vault, release, { app: name, old }, operation.signal);
@@ -49,12 +48,6 @@ export async function compareWithRunning(
     ...(record.owner && { owner: record.owner }),
   });
   return comparisonSchema.parse(result);
-}
-
-function findOlderNodesReason(deps: DeployDeps, { members }: PlacedDeploy): string | undefined {
-  // Any node may have to undo or finish the operation.
-  const older = olderNodes(deps, members);
-  return older.length > 0 ? `${listNames(older)} must be upgraded first` : undefined;
 }
 
 /** Returns the IDs under which the new image of each service is known, if it is decided yet. */

@@ -1,4 +1,3 @@
-import { listNames } from '../../../app/changes/model-changes.ts';
 import {
   type DatabaseConversion,
   type DatabaseProblem,
@@ -7,7 +6,6 @@ import {
 } from '../../../app/databases/changes.ts';
 import { userSettingsOf } from '../../../app/model.ts';
 import { deployDirectory } from '../../../app/record.ts';
-import { nodesWithout, reportedPeers } from '../../../cluster/node-support.ts';
 import { databasesResult } from '../../../engine/actions/databases/steps.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import { surveyNode } from '../../../engine/operations/survey.ts';
@@ -15,7 +13,6 @@ import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { DATABASES_CAPABILITY } from '../../../observed/facts.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 
 /**
@@ -29,7 +26,7 @@ export async function checkDatabases(
   deploy: PlacedDeploy,
   input: DeployInput,
 ): Promise<Pick<DeployInput, 'conversions'> & { warnings: Problem[] }> {
-  const { operation, spec, old, record, members } = deploy;
+  const { operation, spec, old, record } = deploy;
   const { data, prepared, images, release, oldSurvey = input.survey } = input;
   if (old === undefined || data.from === 'replicas' || record.importing) return { warnings: [] };
   const running = databaseImagesOf(oldSurvey);
@@ -38,8 +35,6 @@ export async function checkDatabases(
     next[service] === undefined ? !release.unchanged.includes(service) : next[service] !== id;
   const changing = Object.fromEntries(Object.entries(running).filter(mayChange));
   if (Object.keys(changing).length === 0) return { warnings: [] };
-  const older = nodesWithout(DATABASES_CAPABILITY, reportedPeers(deps.gossip, members));
-  if (older.includes(record.master)) return { warnings: [] };
 
   const { name, project } = spec.identity;
   const action = { kind: 'databases', project, ...(record.owner && { owner: record.owner }) } as const;
@@ -63,7 +58,7 @@ export async function checkDatabases(
   );
   const { conversions, problems } = findDatabaseChanges(staying, after);
   for (const conversion of conversions) {
-    const obstacle = findObstacle(input, conversion, older);
+    const obstacle = findObstacle(input, conversion);
     if (obstacle === undefined) continue;
     const message = `${describeMismatch(conversion.before, conversion.after)} ${obstacle.message}`;
     problems.push({ service: conversion.after.service, message, fix: obstacle.fix });
@@ -87,8 +82,7 @@ const databaseImagesOf = ({ containers }: NodeSurvey): Record<string, string> =>
  * original's own nodes have the release that a conversion needs.
  */
 export async function findOriginalDatabases(
-  deps: DeployDeps,
-  { operation, members }: PlacedDeploy,
+  { operation }: PlacedDeploy,
   { copyOf, record, prepared, images }: DeployInput,
 ): Promise<DeployInput['originalDatabases']> {
   if (copyOf === undefined || ![copyOf.record.master, copyOf.record.slave].includes(record.master))
@@ -97,17 +91,13 @@ export async function findOriginalDatabases(
   const query = { operation, name, volumes: [], title: `inspect the containers of ${name}`, source: name };
   const running = databaseImagesOf(await surveyNode(copyOf.record.master, query));
   const next = { ...images?.services, ...prepared?.ids };
-  if (Object.entries(running).every(([service, id]) => next[service] === id)) return undefined;
-  return nodesWithout(DATABASES_CAPABILITY, reportedPeers(deps.gossip, members)).length > 0
-    ? undefined
-    : running;
+  return Object.entries(running).every(([service, id]) => next[service] === id) ? undefined : running;
 }
 
 /** Returns why this deploy cannot convert a database, or could not undo the conversion. */
 function findObstacle(
   { identity, existing, record, jointlyWritten = [] }: DeployInput,
   { before }: DatabaseConversion,
-  olderNodes: readonly string[],
 ): Omit<DatabaseProblem, 'service'> | undefined {
   const { type, source } = before.data.location;
   const old = existing?.record;
@@ -131,10 +121,5 @@ function findObstacle(
       message: `Another app writes to volume ${source}, so covey could not undo a conversion.`,
       fix: "Make the other app's mount read-only, or remove it.",
     };
-  // Any node may have to undo or finish the operation.
-  if (olderNodes.length === 0) return undefined;
-  return {
-    message: `A conversion needs a newer version of covey on ${listNames(olderNodes)}.`,
-    fix: 'Finish the upgrade of the cluster first.',
-  };
+  return undefined;
 }

@@ -12,13 +12,7 @@ import { assertNoPendingRename } from '../../../engine/operations/pending-rename
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/index.ts';
 import { withKeptRelease, withOriginalSecrets } from '../rehearsal/kept-rehearsal.ts';
-import {
-  admitPlacement,
-  admitRelease,
-  admitWitnesses,
-  assertLabelsSupported,
-  assertVolumesPresent,
-} from './admit.ts';
+import { admitPlacement, admitRelease, admitWitnesses, assertVolumesPresent } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { prepareFailover } from './failover.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
@@ -137,7 +131,6 @@ async function prepareDeploy(
     fetched.master = nodes.master;
     release = await inspect(await fetchRelease(deps, { ...requested, spec: { ...spec, ...nodes } }));
   }
-  await assertLabelsSupported(deps, release);
   const admitted = await place(release);
   fetched.imagesAction = imageVolumesAction(admitted);
   const placed = fetched.imagesAction ? await prepareImages(admitted, fetched.imagesAction, admit) : admitted;

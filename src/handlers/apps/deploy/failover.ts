@@ -45,8 +45,7 @@ export const failoverClaimContext = (before: AppRecord | undefined): ClaimContex
 });
 
 /**
- * Fetches, checks and plans the release of a failover. Unlike `prepareDeploy`, it does not require
- * support for proxy labels, so that an app can fail over during an upgrade. It also pulls no images
+ * Fetches, checks and plans the release of a failover. Unlike `prepareDeploy`, it pulls no images
  * before the plan, because that would wait for a registry.
  */
 export async function prepareFailover(

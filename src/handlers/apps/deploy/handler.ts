@@ -27,7 +27,7 @@ import { resolveAppIdentity } from '../../tenants/index.ts';
 import { createLostMasterCheck } from '../lost-master.ts';
 import { deployOrRehearse } from '../rehearsal/deploy-or-rehearse.ts';
 import { changeReplica } from '../replica/change.ts';
-import { involvesOlderPeer, replicaChangeOfDeploy } from '../replica/requested.ts';
+import { replicaChangeOfDeploy } from '../replica/requested.ts';
 import { failoverRequestFields } from './failover.ts';
 import { previewDataSourceOf, resolvePreview } from './preview.ts';
 import { parseImageDigests } from './selected-images.ts';
@@ -68,8 +68,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
       const target = await resolveTarget(found, live);
       const isRehearsed = Boolean(request.rehearsal || request.rehearsalId);
       const change = found && !isRehearsed && replicaChangeOfDeploy(request, found.record, target);
-      if (change && !involvesOlderPeer(deps.gossip, await deps.members(), change))
-        return changeReplica(deps, { ...baseRequest, app }, change);
+      if (change) return changeReplica(deps, { ...baseRequest, app }, change);
       const { update, fromReplica, newestImages: newest } = request;
       // A request for anything besides newer images is deployed even if no image is newer.
       const hasNoOtherChange =

@@ -11,7 +11,6 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
-import { tenantPolicyUnsupportedError } from '../../tenants/index.ts';
 
 export interface ObtainReleaseInput {
   operation: Pick<AppOperation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;
@@ -50,15 +49,7 @@ export async function obtainRelease(input: ObtainReleaseInput): Promise<Obtained
   const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : codeOf(fetch.commit)}`;
   const tryFetch = async (node: string) => {
     try {
-      const result = fetchResult.parse(await operation.prepare(node, title, fetch));
-      if (fetch.bounds && !result.isBounded && !fetch.bounds.ran.includes(result.commit))
-        throw tenantPolicyUnsupportedError(node);
-      if (fetch.settings && !result.hasSettings) throw settingsUnsupportedError(node);
-      if (fetch.offline && !result.isOffline)
-        throw new CoveyError('refused', `The version of covey on ${node} cannot run an offline preview.`, {
-          hint: 'Finish the upgrade of the cluster.',
-        });
-      return result;
+      return fetchResult.parse(await operation.prepare(node, title, fetch));
     } catch (thrown) {
       const error = asCoveyError(thrown);
       // Any other error, such as a missing branch, would be the same on every node.
@@ -137,16 +128,6 @@ export function nodesInFetchOrder(
 ): string[] {
   const first = [coordinator, existing?.record.master ?? '', slave].filter((node) => live.includes(node));
   return [...new Set([...first, ...live])];
-}
-
-function settingsUnsupportedError(node: string): CoveyError {
-  return new CoveyError(
-    'refused',
-    `${node} runs an older version of covey, which cannot apply an app's settings.`,
-    {
-      hint: `Upgrade ${node}, or deploy to another node.`,
-    },
-  );
 }
 
 /** Combines the failures into one error. Nodes with the same message are listed together. */

@@ -86,7 +86,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
   const warnings = await releaseWarnings(deps, deploy);
   const gathered = await withRemovedVolumes(deps, requested, signal);
   const { conversions, warnings: databaseWarnings } = await checkDatabases(deps, deploy, gathered);
-  const originalDatabases = await findOriginalDatabases(deps, deploy, gathered);
+  const originalDatabases = await findOriginalDatabases(deploy, gathered);
   const checked = { ...gathered, conversions, originalDatabases };
   const input = { ...checked, comparison: await compareWithRunning(deps, deploy, checked) };
   // A release that cannot be deployed needs no further checks, and no consent to discard writes.
@@ -238,7 +238,6 @@ async function estimateMove(
   const { app: name, signal } = operation;
   const volumes = old.volumes.filter((volume) => record.volumes.includes(volume));
   const { states = {} } = survey;
-  // An older peer reports neither its volume states nor the number of missing bytes.
   const lacks = survey.states && Object.fromEntries(volumes.map((volume) => [volume, states[volume] ?? []]));
   const title = 'estimate the amount of data to send';
   const sourceSurvey = lacks && (await surveyNode(old.master, { operation, name, volumes, title, lacks }));

@@ -32,7 +32,7 @@ function sharingOf(
   return { app: apps[0] as SharingApp, apps };
 }
 
-/** Returns the resources that do not exist on a node. An older peer reports none. */
+/** Returns the resources that do not exist on a node. */
 async function missingOn(
   node: string,
   { operation, spec }: AdmittedDeploy,

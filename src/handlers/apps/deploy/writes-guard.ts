@@ -2,7 +2,6 @@ import { deployDirectory, type NamedRecord } from '../../../app/record.ts';
 import type { ReleaseWrites } from '../../../app/release-writes.ts';
 import { isFilesystemPath, isHostPath } from '../../../app/settings/data/mount-paths.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
-import { reportedPeers } from '../../../cluster/node-support.ts';
 import {
   adoptionFix,
   areWritesGuarded,
@@ -11,17 +10,15 @@ import {
   unprotectedWritesFix,
   unprotectedWritesMessage,
 } from '../../../cluster/release-writes.ts';
-import type { Member } from '../../../consul/members.ts';
 import { writesResult } from '../../../engine/actions/writes.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { DeployInput, WritesFinding } from '../../../engine/planner/deploy-input.ts';
 import { serviceChangesOf } from '../../../engine/planner/partial.ts';
 import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { DATA_FILES_CAPABILITY } from '../../../observed/facts.ts';
 import type { DeployDeps } from './stages.ts';
 
-type GuardDeps = Pick<DeployDeps, 'gossip' | 'memory' | 'deployRoot'>;
+type GuardDeps = Pick<DeployDeps, 'memory' | 'deployRoot'>;
 
 const TITLE = 'check the release directory for unprotected data';
 
@@ -29,16 +26,9 @@ interface Replacement {
   operation: AppOperation;
   /** The app with its running release. */
   existing: NamedRecord | undefined;
-  members: readonly Member[];
   /** Absent for a rename, which copies nothing out of the release directory. */
   input?: DeployInput;
 }
-
-/** Returns the nodes that have reported a version that cannot store or watch data in releases. */
-export const olderNodes = ({ gossip }: GuardDeps, members: readonly Member[]): string[] =>
-  reportedPeers(gossip, members)
-    .filter(({ peer, isDown }) => (peer ? !peer.capabilities?.includes(DATA_FILES_CAPABILITY) : !isDown))
-    .map(({ member }) => member.name);
 
 /**
  * Checks that an operation leaves no data behind in the running release. If the request accepts that,
@@ -47,7 +37,7 @@ export const olderNodes = ({ gossip }: GuardDeps, members: readonly Member[]): s
  */
 export async function guardReleaseWrites(
   deps: GuardDeps,
-  { operation, existing, members, input }: Replacement,
+  { operation, existing, input }: Replacement,
 ): Promise<WritesFinding> {
   if (existing === undefined || existing.record.importing) return {};
   const { name, record } = existing;
@@ -68,8 +58,6 @@ export async function guardReleaseWrites(
     return { warning };
   };
   if (input?.data.from === 'replicas') return accept(reportedWritesOf(deps.memory.nodes(), existing));
-  const older = olderNodes(deps, members);
-  if (older.includes(record.master)) return {};
 
   const copied = input ? newDataVolumes(input).flatMap(({ path, copy }) => (copy ? [path.path] : [])) : [];
   const except = [...copied, ...(input?.release.summary?.disposablePaths ?? [])].filter(isSourcePath);
@@ -79,8 +67,7 @@ export async function guardReleaseWrites(
   const action = { kind: 'writes', folder: releaseDir, except, ...(kept && { kept }) } as const;
   const { writes } = writesResult.parse(await operation.prepare(record.master, TITLE, action));
   if (writes === undefined) return {};
-  // An older peer could not recover a journal that has this step.
-  if (writes.paths.length > 0 || isAccepted || older.length > 0) return accept(writes);
+  if (writes.paths.length > 0 || isAccepted) return accept(writes);
   // The app may write during the build, or only when it is stopped.
   return { recheck: { node: record.master, action: { ...action, rejectsFor: name } } };
 }
@@ -88,20 +75,18 @@ export async function guardReleaseWrites(
 const isSourcePath = (path: string): boolean => isFilesystemPath(path) && !isHostPath(path);
 
 /**
- * Returns the settings of an `Up` with the search for data files turned on, if all nodes support it.
+ * Returns the settings of an `Up` with the search for data files turned on.
  * A new data path that is a file in the running release is marked as one, because the source may not
  * contain it.
  */
 export async function withDataFiles(
   deps: GuardDeps,
   settings: AppSettings,
-  { operation, existing, members }: Replacement,
+  { operation, existing }: Replacement,
 ): Promise<AppSettings> {
   const before = existing?.record.settings?.paths ?? [];
   const isNew = ({ path, use }: AppSettings['paths'][number]) =>
     use === 'data' && isSourcePath(path) && !before.some((each) => each.path === path && each.use === use);
-  if (olderNodes(deps, members).length > 0)
-    return { ...settings, paths: settings.paths.filter((each) => !(each.file && isNew(each))) };
   const except = settings.paths.flatMap((each) => (isNew(each) && !each.file ? [each.path] : []));
   if (existing === undefined || except.length === 0) return { ...settings, finds_data_files: true };
   const { name, record } = existing;

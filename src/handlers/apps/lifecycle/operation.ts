@@ -1,7 +1,6 @@
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import type { EngineContext } from '../../../engine/context.ts';
@@ -51,16 +50,6 @@ export function runLifecycleOperation(
     const found = findApp(records, request.app);
     // This is repeated under the lock. A request that fails here leaves no history.
     requestedServices(found, request.services);
-    // An older peer would start a stopped app, and cannot recover these operations.
-    assertSupportedByAllNodes(
-      {
-        subject: `\`covey ${kind}\``,
-        feature: 'stopped apps',
-        meanwhile: 'Until then, use `covey app maintenance on APP` or deploy the app again.',
-      },
-      reportedPeers(deps.gossip, await deps.members()),
-      records,
-    );
     await runOperation(deps, { ...baseRequest, app: found.name, kind }, async (operation) => {
       const existing = findApp(await loadRecords(deps.kv, operation.signal), found.name);
       const finish = () => operation.repeated(existing.record.deploy_id ?? '', existing.index);

@@ -1,18 +1,15 @@
 import { appModelOf } from '../../../app/model.ts';
-import { nodesWithout, reportedPeers } from '../../../cluster/node-support.ts';
 import type { ExistingRecord } from '../../../cluster/records.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
-import { REHEARSAL_CAPABILITY } from '../../../observed/facts.ts';
-import type { DeployDeps, RequestedDeploy } from '../deploy/stages.ts';
+import type { RequestedDeploy } from '../deploy/stages.ts';
 
 /**
  * Returns the node that runs the copy: the app's slave, or its master if it has none.
  * @throws CoveyError `refused` if the request cannot be rehearsed, `unavailable` if the slave is down
  */
 export function admitRehearsal(
-  { gossip }: Pick<DeployDeps, 'gossip'>,
-  { operation, spec, settings, members, live }: RequestedDeploy,
+  { operation, spec, settings, live }: RequestedDeploy,
   { name, record }: ExistingRecord,
 ): string {
   const refusal = (reason: string, hint: string, code: CoveyError['code'] = 'refused') =>
@@ -47,10 +44,6 @@ export function admitRehearsal(
       'the request also changes its replica',
       'Change the replica first, or rehearse on its current nodes.',
     );
-  const older = nodesWithout(REHEARSAL_CAPABILITY, reportedPeers(gossip, members)).find((each) =>
-    [record.master, node].includes(each),
-  );
-  if (older) throw refusal(`${older} runs an older version of covey`, 'Finish the upgrade of the cluster.');
   if (node === record.master) {
     const message = `${name} has no replica, so the copy runs on ${node} and may slow down the live app.`;
     operation.emit(warningProgress(name, createWarning('rehearsal-on-master', { node, message })));

@@ -2,11 +2,9 @@
 // and secrets. It never runs anything else.
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
-import { nodesWithout, reportedPeers } from '../../../cluster/node-support.ts';
 import { loadRecord } from '../../../cluster/records.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { OFFLINE_PREVIEW_CAPABILITY } from '../../../observed/facts.ts';
 import type { Vault } from '../../secrets/index.ts';
 import type { DeployDeps, ReleaseSpec, RequestedDeploy } from '../deploy/stages.ts';
 import { createSecretRenaming } from '../rename/secrets.ts';
@@ -14,21 +12,14 @@ import { loadRehearsedRelease } from './rehearsed-release.ts';
 
 /**
  * Returns the release of a new kept rehearsal.
- * @throws CoveyError `refused` if a node would give it an outbound network; those of `loadRehearsedRelease`
+ * Errors: those of `loadRehearsedRelease`
  */
 export async function releaseToKeep(
-  { kv, gossip, members }: DeployDeps,
+  { kv }: DeployDeps,
   original: NamedRecord,
   id: string,
   signal: AbortSignal,
 ): Promise<Partial<ReleaseSpec>> {
-  const older = nodesWithout(OFFLINE_PREVIEW_CAPABILITY, reportedPeers(gossip, await members()));
-  if (older.length > 0)
-    throw new CoveyError(
-      'refused',
-      `Cannot keep a rehearsal, because the version of covey on ${older.join(', ')} would give it an outbound network.`,
-      { hint: 'Finish the upgrade of the cluster, or omit `--keep`.' },
-    );
   const { commit, settings, images } = await loadRehearsedRelease(kv, original, id, signal);
   return { commit, settings, images, hasTestedImages: true, update: false, newest: false };
 }

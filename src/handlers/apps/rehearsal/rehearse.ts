@@ -82,7 +82,7 @@ async function startCopy(
     ...(await resolveSpec(state, operation)),
     ...(Object.keys(rehearsal.images).length > 0 && { otherTags: rehearsal.images }),
   }));
-  const node = admitRehearsal(deps, requested, existing);
+  const node = admitRehearsal(requested, existing);
   const history = (await loadHistory(deps.kv, app, signal)) ?? [];
   await recordStartedRehearsal(deps.kv, app, id, signal);
   const planned = await prepareRelease(deps, requested);

@@ -94,7 +94,7 @@ export async function planRenamedRelease(
     node: old.master,
     services: listed?.services ?? runningImagesOf(survey),
   };
-  const writes = await guardReleaseWrites(deps, { operation, existing, members: requested.members });
+  const writes = await guardReleaseWrites(deps, { operation, existing });
   const plan = planRename({
     rename,
     old,

@@ -3,7 +3,7 @@ import { projectOf } from '../../../app/identity.ts';
 import { BACKUP_PREFIX } from '../../../app/keys.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { NameChange } from '../../../app/rename.ts';
-import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
+import { reportedPeers } from '../../../cluster/node-support.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { formerOwnerWrite } from '../../../engine/operations/ownership.ts';
@@ -23,11 +23,11 @@ const MAX_LISTED_LEFTOVERS = 5;
 
 /**
  * Returns the nodes that take part in a rename.
- * @throws CoveyError `refused` if a node runs an older version, or is down and has data under either name
+ * @throws CoveyError `refused` if a node is down and has data under either name
  */
 export async function findRenameNodes(
   { gossip, members }: Pick<DeployDeps, 'gossip' | 'members'>,
-  { rename, old, records }: RenamedApp,
+  { rename, old }: RenamedApp,
 ): Promise<string[]> {
   const peers = reportedPeers(gossip, await members());
   const nodes = peers.flatMap(({ member, isDown }) => (isDown ? [] : member.name));
@@ -49,8 +49,6 @@ export async function findRenameNodes(
       `${down} is unreachable, and has volumes or snapshots that the rename affects`,
       `Start ${down}. If it is permanently lost, move the app away from it and remove it from the cluster.`,
     );
-  const request = { subject: 'A rename', feature: 'it', meanwhile: 'Until then, the app keeps its name.' };
-  assertSupportedByAllNodes(request, peers, records);
   return nodes;
 }
 

@@ -4,6 +4,7 @@ import { automaticFailoverOf, type StoredProtectionGoal } from '../../../app/pro
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { assertNotImporting } from '../../../app/stopped.ts';
 import { ifAvailable, type Memory } from '../../../cluster/memory.ts';
+import { assertPeersSupported, reportedPeers } from '../../../cluster/node-support.ts';
 import { sharingAppsOf } from '../../../cluster/placement/sharing-apps.ts';
 import { assertNoWitness } from '../../../cluster/placement/witness.ts';
 import { appNotFoundError, type ExistingRecord, loadRecord } from '../../../cluster/records.ts';
@@ -63,6 +64,10 @@ export async function changeReplica(
 ): Promise<void> {
   const { app, requestId, by, dryRun, wait = false, signal } = request;
   const startedAt = Date.now();
+  // The app can leave a replica node that is too old, but must not get one.
+  assertPeersSupported(
+    reportedPeers(deps.gossip, await deps.members()).filter(({ member }) => member.name === change.slave),
+  );
   const holder = { node: deps.node, operation: 'replica', requestId, by, since: new Date().toISOString() };
   const copyLock =
     change.slave && !dryRun

@@ -1,9 +1,6 @@
 import { goalAfterSlaveChoice } from '../../../app/protection-goal.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { nodesWithout, type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
-import type { Member } from '../../../consul/members.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../generated/covey/v1/DeployRequest.ts';
-import { APP_SETTINGS_CAPABILITY } from '../../../observed/facts.ts';
 import type { ReplicaChange } from './change.ts';
 
 /** Returns the change if a `Deploy` request concerns only the app's slave. */
@@ -19,14 +16,4 @@ export function replicaChangeOfDeploy(
   const isRepeated = requestId === record.replica_request_id;
   if (slave === (record.slave ?? '') && !endsWaiting && !isRepeated) return undefined;
   return { master, slave, goalOf: (current) => goalAfterSlaveChoice(current, request) };
-}
-
-/** An older peer would remove the release that it receives before the record names it. */
-export function involvesOlderPeer(
-  gossip: PeerReports,
-  members: readonly Member[],
-  { master, slave }: ReplicaChange,
-): boolean {
-  const older = nodesWithout(APP_SETTINGS_CAPABILITY, reportedPeers(gossip, members));
-  return older.includes(master) || older.includes(slave);
 }

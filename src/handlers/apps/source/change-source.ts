@@ -4,7 +4,6 @@ import type { Follow } from '../../../app/follow.ts';
 import { identify } from '../../../app/identity.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { gitSourceOf } from '../../../app/settings/settings.ts';
-import { assertSupportedByAllNodes, reportedPeers } from '../../../cluster/node-support.ts';
 import { type AppRecords, findApp, loadRecords } from '../../../cluster/records.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
 import { type AppOperation, runOperation } from '../../../engine/operations/operation.ts';
@@ -87,16 +86,6 @@ async function resolveChange(
   const requested = requestedSource(existing, request, { records, tenant: tenant?.name });
   const members = await deps.members();
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
-  // An older peer would deploy or destroy the app on a request for its former URL.
-  assertSupportedByAllNodes(
-    {
-      subject: '`covey app source`',
-      feature: 'changed sources',
-      meanwhile: 'The app keeps its source until then.',
-    },
-    reportedPeers(deps.gossip, members),
-    records,
-  );
   // The limit also applies to an operator, because the tenant could no longer deploy their app.
   const owner = await loadAppOwner(deps, existing, tenant, signal);
   if (owner && request.repo !== '') assertAllowedRepository(request, { tenant: owner, apps: [], found: [] });

@@ -82,9 +82,8 @@ async function listOnNodes(
         if (part) logs.push({ ...log, part });
     } catch (thrown) {
       signal.throwIfAborted();
-      const { code, message } = asCoveyError(thrown);
-      const note = code === 'failed' ? ' A node with an older version of covey saves no logs.' : '';
-      failures.push(`Cannot read the saved logs on ${node}: ${message.replace(/\.?$/, '.')}${note}`);
+      const { message } = asCoveyError(thrown);
+      failures.push(`Cannot read the saved logs on ${node}: ${message.replace(/\.?$/, '.')}`);
     }
   };
   await Promise.all((only === '' ? nodes.filter(isMember) : [only]).map(list));

@@ -11,7 +11,7 @@ import type { TrafficRequest__Output as TrafficRequest } from '../../../generate
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { ownerIn } from './app-keys.ts';
 import { queryLiveNodes } from './live-nodes.ts';
-import { parseUsageRange, USAGE_RANGES } from './ranges.ts';
+import { parseUsageRange } from './ranges.ts';
 import { NO_DATA, totalOf } from './series-store.ts';
 
 type SiteCertificate = Required<HeldCertificate>;
@@ -65,14 +65,8 @@ export function trafficHandler(
     const view = deps.memory.view();
     if (!view.apps.some(({ name }) => name === app)) throw appNotFoundError(app);
     const request = { app, range, owner: ownerIn(recordOf(view, app)) };
-    const query = async (node: string, options: { signal: AbortSignal }) => {
-      const reply = await deps.peer(node).Traffic(request, options);
-      // An older peer ignores the range, and returns the last day.
-      if ((reply.intervalMs || USAGE_RANGES.day.intervalMs) === intervalMs) return reply;
-      const hasHistory = reply.sites.length + reply.past.length > 0;
-      const problem = `${node}: This node runs an older version of covey, which has only the 24-hour range.`;
-      return { ...reply, since: 0, sites: [], past: [], problems: hasHistory ? [problem] : [] };
-    };
+    const query = (node: string, options: { signal: AbortSignal }) =>
+      deps.peer(node).Traffic(request, options);
     const { replies: all, problems } = await queryLiveNodes(deps, query, signal);
     const since = Math.max(0, ...all.map((each) => each.since));
     const shifted = <Line extends object>(each: { since: number }, lines: readonly Line[]) =>

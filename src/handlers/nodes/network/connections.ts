@@ -15,7 +15,6 @@ import {
 } from '../../../lib/check.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import { isUnknownCall } from '../../../workflows/calls.ts';
 import { CONSUL_GOSSIP_PORT, neededPorts, PROBE_TIMEOUT_MS, probeTcpPorts } from './probes.ts';
 
 /** Longer than the probes, and shorter than the timeout of a check. */
@@ -96,19 +95,19 @@ async function checkPair(
       .ProbeNode({ node: self.name }, { signal, deadline: CALL_TIMEOUT_MS })
       .then(
         ({ failed }) => failed,
-        (thrown: unknown) => (isUnknownCall(thrown) ? 'has an older version' : 'cannot run the test'),
+        () => undefined, // The finding states that this direction is untested.
       ),
   ]);
   // The check `peers` reports a peer that is not running.
   const isStoppedPeer = ({ port, refused }: FailedPort) =>
-    incoming === 'cannot run the test' && refused && port === deps.peerPort;
+    incoming === undefined && refused && port === deps.peerPort;
   const findings = describeFailures(
     self,
     other,
     outgoing.filter((port) => !isStoppedPeer(port)),
   );
-  if (typeof incoming === 'string')
-    return [...findings, okFinding(`only tested to ${other.name}, whose peer ${incoming}`)];
+  if (incoming === undefined)
+    return [...findings, okFinding(`only tested to ${other.name}, whose peer cannot run the test`)];
   return [...findings, ...describeFailures(other, self, incoming), okFinding(`to and from ${other.name}`)];
 }
 

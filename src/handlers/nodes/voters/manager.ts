@@ -11,7 +11,6 @@ import {
   removeRaftServer,
 } from '../../../consul/raft.ts';
 import { poll } from '../../../lib/retry.ts';
-import { CONSUL_ROLE_CAPABILITY } from '../../../observed/facts.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import type { ConsulAgent } from '../consul-agent.ts';
 import { writeJoinConfig } from '../consul-bootstrap.ts';
@@ -138,7 +137,7 @@ function toCandidate(
     raft: server && (server.isVoter ? 'voter' : 'staging'),
     isLeader: server?.isLeader === true,
     isHealthy: isAlive && server?.isHealthy === true,
-    canChangeRole: !isDown && peer?.capabilities?.includes(CONSUL_ROLE_CAPABILITY) === true,
+    canChangeRole: !isDown && peer !== undefined,
   };
 }
 

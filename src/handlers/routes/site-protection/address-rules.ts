@@ -1,13 +1,12 @@
 import { type AppProtection, clientAddressesOf } from '../../../app/protection.ts';
 import { loadAddressListNames } from '../../../cluster/address-lists.ts';
-import { type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
+import { hasVersion, type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { Member } from '../../../consul/members.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { ADDRESS_RULES_CAPABILITY } from '../../../observed/facts.ts';
 import { isAddressListName } from '../../../render/client-addresses.ts';
 
 async function missingLists(
@@ -71,9 +70,7 @@ export function assertAddressRulesSupported(
   // The report of a node that is down can be lost. An existing rule shows that the node has passed this check.
   const hasPassed = records.readable.some(({ record }) => clientAddressesOf(record).length > 0);
   const older = reportedPeers(gossip, members)
-    .filter(({ peer, isDown }) =>
-      peer ? !peer.capabilities?.includes(ADDRESS_RULES_CAPABILITY) : !(isDown && hasPassed),
-    )
+    .filter(({ peer, isDown }) => (peer ? !hasVersion('0.5.0', peer.version) : !(isDown && hasPassed)))
     .map(({ member }) => member.name);
   if (older.length > 0)
     throw new CoveyError(

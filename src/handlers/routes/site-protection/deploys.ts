@@ -23,7 +23,6 @@ import { assertAddressListsUsable, assertAddressRulesSupported } from './address
 import { assertPortsStayProtected, assertProtectablePort, withPortRule } from './port-rules.ts';
 import {
   addressOnlyRule,
-  assertProtectionSupported,
   requestedProtectionRule,
   signInRule,
   withProtectionRule,
@@ -141,7 +140,6 @@ export function withRequestedProtection(
     ...(rules.length > 0 && { protection: rules }),
     ...(portRules.length > 0 && { port_protection: portRules }),
   };
-  if (spec.protection?.length) assertProtectionSupported(gossip, deploy);
   if (clientAddressesOf({ protection: spec.protection, port_protection: spec.portProtection }).length > 0)
     assertAddressRulesSupported(gossip, deploy);
   const published = release.host?.ports ?? [];

@@ -22,11 +22,7 @@ import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { assertAddressListsUsable, assertAddressRulesSupported } from './address-rules.ts';
 import { assertProtectablePort, withPortRule } from './port-rules.ts';
-import {
-  assertProtectionSupported,
-  requestedProtectionRule,
-  withProtectionRule,
-} from './protection-rules.ts';
+import { requestedProtectionRule, withProtectionRule } from './protection-rules.ts';
 import { protectionWarnings } from './warnings.ts';
 
 /** Handles `Protect`. It commits a record that differs only in `protection` or `port_protection`. */
@@ -46,11 +42,8 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
           const { signal, tenant } = operation;
           const records = await loadRecords(deps.kv, signal);
           const existing = findApp(records, app);
-          if (rule) {
-            const cluster = { members: await deps.members(), records };
-            assertProtectionSupported(deps.gossip, cluster);
-            if (from.length > 0) assertAddressRulesSupported(deps.gossip, cluster);
-          }
+          if (rule && from.length > 0)
+            assertAddressRulesSupported(deps.gossip, { members: await deps.members(), records });
           await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
           const record =
             port === undefined

@@ -1,8 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import { NO_PASSWORD, type ProtectionRule } from '../../../app/protection.ts';
-import { assertSupportedByAllNodes, type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
-import type { AppRecords } from '../../../cluster/records.ts';
-import type { Member } from '../../../consul/members.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { hashSitePassword } from './passwords.ts';
 
@@ -62,20 +59,4 @@ export function withProtectionRule(
   throw new CoveyError('refused', `${app} already has ${MAX_RULES} protected sites, which is the limit.`, {
     hint: 'Protect a wildcard, a shorter path or the whole app instead.',
   });
-}
-
-/** An older peer would serve a protected site to everyone. Errors: `refused`. */
-export function assertProtectionSupported(
-  gossip: PeerReports,
-  { members, records }: { members: readonly Member[]; records: AppRecords },
-): void {
-  assertSupportedByAllNodes(
-    {
-      subject: 'A protected site',
-      feature: 'the protection of sites',
-      meanwhile: 'Until then, use `basic_auth` in CADDYFILE.',
-    },
-    reportedPeers(gossip, members),
-    records,
-  );
 }

@@ -40,9 +40,7 @@ const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 const NODES = ['n1', 'n2'];
 const PASSWORD = 'correct horse battery';
 const PEER_REPORT = {
-  entries: [
-    { key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities: ['app-settings'] }) },
-  ],
+  entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '' }) }],
 };
 let count = 0;
 

@@ -1,21 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
 import { clusterCredentialDirs } from '../../../../src/config/live-settings.ts';
 import { cliPath } from '../../../support/built-package.ts';
-import {
-  addMember,
-  certificates,
-  cleanup,
-  PASSWORD,
-  port,
-  root,
-  startPeer,
-  useSettingsCluster,
-} from './cluster.ts';
+import { addMember, certificates, PASSWORD, port, root, startPeer, useSettingsCluster } from './cluster.ts';
 
 useSettingsCluster();
 beforeAll(async () => {
@@ -56,20 +45,11 @@ test('secrets are read from a pipe or a file, and rejected as arguments', async 
   expect(JSON.parse((await config('get login.secret --json')).stderr).error.code).toBe('not-found');
 });
 
-test('list shows the overrides of other nodes, and the nodes that are too old or unreachable', async () => {
+test('list shows the overrides of other nodes, and the nodes that are unreachable', async () => {
   await startPeer(1);
   for (const number of [2, 3])
     await startPeer(number, { yaml: `acme: { email: own@example.com }\nlogin: { secret: ${PASSWORD} }` });
-  // Like an older peer, this server does not implement the call.
-  const { tls, address } = await addMember(4);
-  const older = new Server();
-  const pair = { private_key: Buffer.from(tls.key), cert_chain: Buffer.from(tls.cert) };
-  await promisify(older.bindAsync.bind(older))(
-    `${address}:${port}`,
-    ServerCredentials.createSsl(null, [pair]),
-  );
-  cleanup.add(() => older.forceShutdown());
-  await addMember(5);
+  await addMember(4);
   expect((await config('set acme.email ops@example.com')).stdout).toContain('node2 overrides acme.email');
   expect((await config('get acme.email')).stdout).toBe('ops@example.com');
   expect((await config('list')).stdout.split('\n')).toEqual([
@@ -78,7 +58,6 @@ test('list shows the overrides of other nodes, and the nodes that are too old or
     'acme.email    own@example.com  /etc/covey/covey.yml on node2, node3',
     'login.secret  (secret)         /etc/covey/covey.yml on node2, node3',
     '',
-    expect.stringMatching(/^node4 .* too old/),
-    expect.stringMatching(/^node5 is unreachable/),
+    expect.stringMatching(/^node4 is unreachable/),
   ]);
 });

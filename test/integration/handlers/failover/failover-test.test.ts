@@ -40,11 +40,6 @@ const lockHolder = vi.fn<(key: string) => Promise<'unknown' | undefined>>();
 const changeRecord = (fields: object) =>
   cluster.kv.write(`app/${APP}`, JSON.stringify({ ...cluster.record(), ...fields }));
 
-function reportCapabilities(capabilities: string[]): void {
-  const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }];
-  Object.assign(cluster.deps.gossip, { states: () => new Map([['n2', { entries }]]) });
-}
-
 /** Gives the slave a replica of the volumes in which the data is `row`. */
 async function replicate(row: string, volumes = [VOLUME]): Promise<Record<string, string>> {
   const { store } = cluster.of('n2');
@@ -61,7 +56,6 @@ beforeEach(async () => {
   const { store, root: deployRoot } = of('n2');
   await vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
   node = await verifyingNode('n2', of('n2'), cluster);
-  reportCapabilities(['data-files']);
   masterDigest
     .mockReset()
     .mockImplementation((snapshot) => digestSnapshot(store.snapshotPath(snapshot), { signal }));
@@ -259,9 +253,7 @@ it('rejects a second test of the same app, and records nothing for an app that w
   expect(state()).toBeUndefined();
 });
 
-it('rejects an older or a missing slave, and an interval that is too short', async () => {
-  reportCapabilities([]);
-  await expect(runTest()).rejects.toThrow('its replica n2 runs an older version');
+it('rejects a missing slave, and an interval that is too short', async () => {
   changeRecord({ slave: null });
   await expect(runTest()).rejects.toThrow('it has no replica');
   for (const every of ['5s', '', 'weekly'])

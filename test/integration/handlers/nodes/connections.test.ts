@@ -128,15 +128,12 @@ it("HAProxy's ports are not tested to or from a witness", async () => {
   expect(await check('n1', { isWitness: ({ name }) => name === 'n2' })).toMatchObject({ state: 'ok' });
 });
 
-it('an older peer is tested in one direction, and a stopped peer is left to the check `peers`', async () => {
-  const [older, stopped] = [failingPeer(12), failingPeer(14)];
-  expect(await check('n1', { peer: older })).toMatchObject({
-    state: 'ok',
-    found: expect.stringContaining('older version'),
-  });
+it('a stopped peer is tested in one direction, and its port is left to the check `peers`', async () => {
   await block(N2, '7700', 'REJECT');
-  expect(await check('n1', { peer: older })).toMatchObject({ state: 'warning' });
-  expect(await check('n1', { peer: stopped })).toMatchObject({ state: 'ok' });
+  expect(await check('n1', { peer: failingPeer(14) })).toMatchObject({
+    state: 'ok',
+    found: expect.stringContaining('cannot run the test'),
+  });
 });
 
 it('a peer probes only members of the cluster', async () => {

@@ -6,7 +6,6 @@ import { openLeaseFile } from '../../../../src/lease/file.ts';
 import { createLeaseKeeper } from '../../../../src/lease/keeper.ts';
 import { leaseKey, parseLease } from '../../../../src/lease/value.ts';
 import { sinceBootClock } from '../../../../src/lib/clock.ts';
-import { CONSUL_ROLE_CAPABILITY } from '../../../../src/observed/facts.ts';
 import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import { createPeerClients } from '../../../../src/rpc/peer-client.ts';
 import {
@@ -27,7 +26,7 @@ function runManager(node: LoopbackNode, port: number) {
   const watch = async () => {
     for await (const list of node.members.watch(stopping.signal)) members = list;
   };
-  const peer = { version: '', address: '', capabilities: [CONSUL_ROLE_CAPABILITY] };
+  const peer = { version: '', address: '' };
   const address = async (name: string) => members?.find((each) => each.name === name)?.address;
   const manager = manageVoters(
     {

@@ -66,8 +66,8 @@ export const fetchStep = (overrides: Partial<Extract<Action, { kind: 'fetch' }>>
 /**
  * Starts the source and target peers over TLS, and a coordinator that runs steps on the target. In
  * the result, `take` runs a fetch step.
- * @param grpcHandler if set, the source serves releases only through this gRPC handler, as version
- * 0.1.0 does
+ * @param grpcHandler if set, the source serves releases only through this gRPC handler, as a node
+ * without certificates does
  */
 export async function startReleaseCluster(
   sourceOverrides: Partial<ReleaseDeps> = {},
@@ -93,7 +93,11 @@ export async function startReleaseCluster(
   const actions = actionsWith({
     git,
     deployRoot: taken,
-    copyReleaseFromNode: startReleaseTransfers({ ...transferDeps, port: sourceServer.port, tls: taker }).take,
+    copyReleaseFromNode: startReleaseTransfers({
+      ...transferDeps,
+      port: sourceServer.port,
+      tls: grpcHandler ? undefined : taker,
+    }).take,
   } as unknown as StepFakes);
   const fences = await openFences(join(tempDir, 'state'));
   const steps = {

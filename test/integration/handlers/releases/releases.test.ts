@@ -88,10 +88,9 @@ describe('fetching a release that has run on another node', () => {
   const files = ['.env', '.git', 'bin', 'docker-compose.yml', 'inside', 'outside'];
 
   it.each([
-    ['transfers only .git and checks out the files without their local changes', true, false],
-    ['also works with an older peer that sends the entire directory', false, false],
-    ['also works if the source has archived the release', true, true],
-  ])('%s', async (_label, supportsGitOnly, isArchived) => {
+    ['transfers only .git and checks out the files without their local changes', false],
+    ['also works if the source has archived the release', true],
+  ])('%s', async (_label, isArchived) => {
     await writeFile(join(given, RELEASE_NAME, 'docker-compose.yml'), 'changed');
     if (isArchived)
       await removeOldReleaseDirs(given, APP, { keep: '', past: [RELEASE_NAME] }, AbortSignal.timeout(10_000));
@@ -104,13 +103,9 @@ describe('fetching a release that has run on another node', () => {
         return createTarStream(dir, signal);
       },
     });
-    const olderHandler: typeof handler = (request, call) => handler({ ...request, gitOnly: false }, call);
-    const { take: fetchRelease, undo } = await startReleaseCluster(
-      {},
-      supportsGitOnly ? handler : olderHandler,
-    );
+    const { take: fetchRelease, undo } = await startReleaseCluster({}, handler);
     expect(await fetchRelease(next())).toEqual({ commit, takenFrom: 'giver' });
-    expect(archived).toEqual([supportsGitOnly ? '.git' : RELEASE_NAME]);
+    expect(archived).toEqual(['.git']);
     const dir = join(taken, `${APP}-next`);
     expect((await readdir(dir)).sort()).toEqual(files);
     expect(await readFile(join(dir, 'docker-compose.yml'), 'utf8')).toBe('services: {}\n');

@@ -42,6 +42,7 @@ it('parses the output of inspect.sh, and rejects other output', () => {
     aptLock: '',
     image: '',
     running: '',
+    version: '',
     systems: ['debian'],
     title: 'Debian GNU/Linux 13 (trixie)',
     arch: 'x86_64',

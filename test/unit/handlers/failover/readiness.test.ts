@@ -216,10 +216,14 @@ it('only other reachable nodes count as reaching the master', () => {
 });
 
 it.each([
-  ['blocks the failover from a master of version 0.4.0', [], true],
-  ['allows the failover from a current master', ['gated-replication'], false],
-])('a replica from the time of an interrupted deploy %s', (_, node1, expected) => {
-  const memory = fakeMemory({ ...ready, capabilities: { node1 } });
+  ['blocks the failover from a master of version 0.4.0', '0.4.0', true],
+  ['allows the failover from a current master', '0.5.0', false],
+  ['blocks the failover from a master whose version is unknown', '', true],
+])('a replica from the time of an interrupted deploy %s', (_, version, expected) => {
+  const memory = fakeMemory({
+    ...ready,
+    nodes: ready.nodes?.map((each) => (each.name === 'node1' ? { ...each, version } : each)),
+  });
   const dataChange = { nodes: ['node1'], since: now - 90_000 };
   const unfinished = { startedOn: ['node1'], dataChange, isRollbackUnsent: false };
   const app = { name: 'a', record: parseRecord('a', record()) };

@@ -21,10 +21,10 @@ const REQUEST = {
 };
 const UNLINKED = { ...READER, links: undefined };
 
-function createCluster(apps: Record<string, object>, { capabilities = ['links'], caller = {} } = {}) {
+function createCluster(apps: Record<string, object>, { version = '0.5.0', caller = {} } = {}) {
   const kv = fakeKv();
   for (const [name, record] of Object.entries(apps)) kv.write(`app/${name}`, JSON.stringify(record));
-  const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }];
+  const entries = [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }];
   const guard = { op: 'check-not-exists', key: 'lock-lost' };
   const context = fakeContext({
     node: 'n1',
@@ -103,7 +103,7 @@ test.each([
 });
 
 test('a link is rejected while a node has an older version, but can be removed', async () => {
-  const { link, links } = createCluster({ pg: PG, reader: READER }, { capabilities: [] });
+  const { link, links } = createCluster({ pg: PG, reader: READER }, { version: '0.4.0' });
   await expect(link({ port: 1 })).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('n1'),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { mixedVersionsSource } from '../../../../src/handlers/nodes/updates.ts';
+import { mixedVersionsSource, peerVersionsCheck } from '../../../../src/handlers/nodes/updates.ts';
 
 const noticesFor = (...nodes: { version: string; commit?: string }[]) =>
   mixedVersionsSource({
@@ -26,4 +26,24 @@ it.each([
 
 it('there is no notice if all nodes that report a version have the same one', () => {
   expect(noticesFor({ version: '0.4.0' }, { version: '' }, { version: '0.4.0' })).toEqual([]);
+});
+
+it('a node before the previous release is a problem with the upgrade path', () => {
+  expect(noticesFor({ version: '0.5.0' }, { version: '0.3.0' })).toMatchObject([
+    {
+      reason: 'peer-too-old',
+      severity: 'error',
+      message: expect.stringContaining('n2 runs 0.3.0'),
+      fix: expect.stringContaining('Upgrade to 0.4.0 first'),
+    },
+  ]);
+});
+
+it.each([
+  ['0.3.0', { state: 'warning', hint: expect.stringContaining('Upgrade to 0.4.0 first') }],
+  ['0.4.0', { state: 'ok' }],
+  ['', { state: 'ok' }],
+])('the doctor checks a node that reports the version "%s"', async (version, finding) => {
+  const check = peerVersionsCheck(() => [{ name: 'n2', version }]);
+  expect(await check.run(new AbortController().signal)).toMatchObject(finding);
 });

@@ -35,8 +35,6 @@ interface Scenario {
   takes?: { cpus: number; memory: number } | undefined;
   /** The part of `takes` that also runs on n2. */
   takesBeside?: { cpus: number; memory: number };
-  /** False for an older peer, which does not confirm that it checked the allowed repositories. */
-  isBounded?: boolean;
   request?: Partial<DeployRequest__Output>;
   /** Records that other operations write while this deploy waits for the lock. */
   meanwhile?: Readonly<Record<string, object>>;
@@ -54,7 +52,7 @@ interface Scenario {
  * warnings and the error, if any.
  */
 async function runDeploy(scenario: Scenario) {
-  const { tenant, records = {}, isBounded = true, takesBeside } = scenario;
+  const { tenant, records = {}, takesBeside } = scenario;
   const balanced = takesBeside && { nodes: ['n2'], services: ['web'], hosts: [] };
   const takes = 'takes' in scenario ? scenario.takes : { cpus: 1, memory: 1024 ** 3 };
   const user = 'user' in scenario ? scenario.user : { role: 'tenant', limits };
@@ -115,8 +113,7 @@ async function runDeploy(scenario: Scenario) {
         actions.push(action);
         if (action.kind === 'inspect') write(scenario.during ?? {});
         if (action.kind === 'survey' && scenario.refused) throw scenario.refused;
-        if (action.kind === 'fetch')
-          return { commit: action.commit || 'new', ...(action.bounds && isBounded && { isBounded }) };
+        if (action.kind === 'fetch') return { commit: action.commit || 'new' };
         if (action.kind === 'inspect')
           return {
             ...release,
@@ -236,12 +233,6 @@ describe('a deploy is rejected before anything is written', () => {
       /5 CPUs \(limit: 4\)/,
     ],
     [
-      'if the peer does not check the allowed repositories',
-      { tenant: anna, isBounded: false },
-      'refused',
-      /n1 runs an older version/,
-    ],
-    [
       'if the peer does not check the tenant policy',
       { tenant: anna, takes: undefined },
       'refused',
@@ -323,7 +314,7 @@ describe('a commit that has already run can be redeployed', () => {
 
   it.each<[string, Scenario]>([
     ['after its owner was removed', { ...again, user: undefined }],
-    ['on an older peer', { ...again, isBounded: false, takes: undefined }],
+    ['on an older peer', { ...again, takes: undefined }],
   ])('%s', async (_, scenario) => {
     const { error, record } = await runDeploy(scenario);
     expect(error).toBeUndefined();

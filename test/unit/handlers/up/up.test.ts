@@ -44,9 +44,9 @@ const BLOG = 'blog_main.12345';
 const blog = { ...placed, repo_url: 'https://git.example.com/blog', branch: 'main' };
 
 interface ClusterOptions {
-  /** The further capabilities of the peers. */
-  capabilities?: string[];
-  /** Nodes that run an older peer, whose report is missing, and that are down. */
+  /** The version of the peers. The default is the previous release. */
+  version?: string;
+  /** Nodes that are too old, whose report is missing, and that are down. */
   older?: string[];
   unknown?: string[];
   down?: string[];
@@ -85,6 +85,8 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         replicas: {},
         missing: network?.on.includes(step.node) ? [] : action.required,
       };
+    if (action.kind === 'compare') return { restartsAll: 'the node is fake' };
+    if (action.kind === 'writes') return { files: {} };
     if (action.kind === 'image-volumes') return { ids: {}, origins: {}, volumes: [] };
     if (action.kind === 'build') throw new CoveyError('failed', 'The build failed.');
     if (action.kind !== 'inspect') return undefined;
@@ -133,8 +135,8 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
   const stateOf = (name: string) => {
-    const capabilities = older.includes(name) ? undefined : ['app-settings', ...(options.capabilities ?? [])];
-    return { entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }] };
+    const version = older.includes(name) ? '0.3.0' : (options.version ?? '0.4.0');
+    return { entries: [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }] };
   };
   const states = new Map(
     names.filter((name) => !unknown.includes(name)).map((name) => [name, stateOf(name)]),
@@ -221,7 +223,6 @@ describe('Up', () => {
   });
 
   describe("a service's variable", () => {
-    const capabilities = ['service-variables'];
     const generating = (name: string) => ({ variables: { files: [], set: [], unset: [], generate: [name] } });
 
     test('is rejected while a node would not pass it to the service', async () => {
@@ -235,7 +236,7 @@ describe('Up', () => {
 
     test('is rejected if the request names an unknown service, but not if an earlier one did', async () => {
       const summary = { services, unusedVariables: ['wbe:KEY'] };
-      const cluster = createCluster({ shop }, { capabilities, summary });
+      const cluster = createCluster({ shop }, { version: '0.5.0', summary });
       await expect(cluster.up(generating('wbe:KEY'))).rejects.toMatchObject({
         code: 'not-found',
         message: expect.stringContaining('no service wbe'),
@@ -268,7 +269,7 @@ describe('Up', () => {
     ['a protection, but no domain', true, { protection, domains: [] }],
   ])('an app of 0.4.0 with %s may move to the host network: %s', async (_, expected, fields) => {
     const record = { ...shop, domains: ['shop.example.com'], ...fields };
-    const cluster = createCluster({ shop: record }, { capabilities: ['host-sites'] });
+    const cluster = createCluster({ shop: record }, { version: '0.5.0' });
     await cluster.up({ source: git });
     expect(cluster.fetched()?.settings?.settings.keeps_host_network ?? false).toBe(expected);
   });
@@ -414,6 +415,7 @@ describe('Up', () => {
     expect(cluster.fetched()?.settings?.settings).toEqual({
       ...changeSettings(undefined, { paths }),
       adopted: true,
+      finds_data_files: true,
     });
   });
 
@@ -424,26 +426,21 @@ describe('Up', () => {
     expect(cluster.fetched()).toBeUndefined();
   });
 
-  test.each<[ClusterOptions, Record<string, object>, string]>([
-    [{ older: ['n2', 'n3'] }, {}, 'newer version of covey on n2, n3'],
-    [{ older: ['n1'], down: ['n1'] }, { shop }, 'newer version of covey on n1'],
-    [{ unknown: ['n3'], down: ['n3'] }, {}, 'version of covey on n3 is unknown'],
-    [{ unknown: ['n1'] }, { shop }, 'version of covey on n1 is unknown'],
-  ])('is refused in a cluster with the nodes %j', async (options, records, message) => {
-    await expect(createCluster(records, options).up({ source: upload })).rejects.toThrow(message);
-  });
-
-  test('refuses a template while the nodes support only other uploads', async () => {
-    const template = { catalog: 'team', name: 'shop', commit: RUNNING };
-    await expect(createCluster({}).up({ source: { ...upload, template } })).rejects.toThrow(
-      'A template needs a newer version of covey on n1, n2, n3.',
-    );
+  test('is refused with the upgrade path before any lock while a node is too old', async () => {
+    const cluster = createCluster({}, { older: ['n2', 'n3'] });
+    await expect(cluster.up({ source: upload })).rejects.toMatchObject({
+      code: 'refused',
+      message: expect.stringContaining('n2 runs 0.3.0, n3 runs 0.3.0'),
+      hint: expect.stringContaining('Upgrade to 0.4.0 first'),
+    });
+    expect([cluster.locked, cluster.steps]).toEqual([[], []]);
   });
 
   test.each<[ClusterOptions, Record<string, object>]>([
     [{ down: ['n1'] }, {}],
-    [{ unknown: ['n1'], down: ['n1'] }, { shop }],
-  ])('works while a node that is known to be new is down (%j)', async (options, records) => {
+    [{ unknown: ['n1'], down: ['n1'] }, {}],
+    [{ older: ['n1'], down: ['n1'] }, { shop }],
+  ])('works while another node is down (%j)', async (options, records) => {
     const cluster = createCluster(records, options);
     await cluster.up({ source: upload });
     expect(cluster.fetched()?.node).toBe('n2');
@@ -594,14 +591,6 @@ describe('Deploy', () => {
       await expect(cluster.deploy({ ...request, ...fields })).rejects.toThrow(message);
       expect(cluster.locked).toEqual([]);
     });
-  });
-
-  test('does not keep a rehearsal if a node would ignore that it is offline', async () => {
-    const cluster = createCluster({ shop });
-    await expect(cluster.deploy({ ...preview, branch: 'covey-rehearsal', rehearsalId: 'r' })).rejects.toThrow(
-      'on n1, n2, n3 would give it an outbound network',
-    );
-    expect(cluster.steps).toEqual([]);
   });
 
   test("rejects the preview of a branch of an upload, and of the original's own branch", async () => {

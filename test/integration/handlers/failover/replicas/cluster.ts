@@ -84,9 +84,7 @@ export async function createCluster(fields: object = {}) {
     }));
   const load = { memoryAvailableBytes: GIB, storeFreeBytes: 10 * GIB };
   const report = {
-    entries: [
-      { key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities: ['app-settings'] }) },
-    ],
+    entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '' }) }],
   };
   const { acquire, fenceWithoutLock } = createLocks(consul.client);
   const deps = fakeContext({

@@ -17,7 +17,6 @@ interface Scenario {
   master?: string;
   volumes?: string[];
   hasSettings?: boolean;
-  olderNode?: string;
 }
 
 /** Checks a deploy from PostgreSQL 15 to 17. `inspected` lists the nodes that have run a step. */
@@ -27,7 +26,6 @@ function deploy({
   master = 'n1',
   volumes = ['data'],
   hasSettings = true,
-  olderNode,
 }: Scenario = {}) {
   const app = { slave: 'n3', volumes, caddyfile: 'a.example.com' };
   const containers = [{ id: '1', service: 'db', databaseImage: 'sha256:15' }];
@@ -41,24 +39,13 @@ function deploy({
     prepared: { ids: { db: 'sha256:17' }, origins: {} },
     ...fields,
   };
-  const members = ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' }));
-  const reportOf = ({ name }) => {
-    const value = JSON.stringify({
-      version: '1',
-      address: '',
-      capabilities: name === olderNode ? [] : ['databases'],
-    });
-    return [name, { entries: [{ key: 'peer', value }] }] as const;
-  };
-  const gossip = { states: () => new Map(members.map(reportOf)), contacts: () => new Map() };
   const inspected: string[] = [];
   const prepare = async (node, _title, { folder }) => {
     inspected.push(node);
     return [folder === input.releaseDir ? next : withData(postgres('15'))];
   };
-  const placed = { operation: { prepare }, spec: { identity }, old: base.existing?.record, record, members };
-  const check = () =>
-    checkDatabases({ gossip, deployRoot: '/deploy' } as DeployDeps, placed as PlacedDeploy, input);
+  const placed = { operation: { prepare }, spec: { identity }, old: base.existing?.record, record };
+  const check = () => checkDatabases({ deployRoot: '/deploy' } as DeployDeps, placed as PlacedDeploy, input);
   return { check, inspected, plan: async () => planDeploy({ ...input, ...(await check()), requestId: 'r' }) };
 }
 
@@ -78,7 +65,6 @@ it("leaves an operator's maintenance mode on", async () => {
 it.each<[string, Scenario]>([
   ['the image is the same', { fields: { prepared: { ids: { db: 'sha256:15' }, origins: {} } } }],
   ['the app fails over', { master: 'n3', fields: { data: { from: 'replicas' } } }],
-  ['the master is older', { olderNode: 'n1' }],
 ])('runs no step if %s', async (_case, scenario) => {
   const { check, inspected } = deploy(scenario);
   expect([await check(), inspected]).toEqual([{ warnings: [] }, []]);
@@ -88,7 +74,6 @@ it.each<[Scenario, RegExp]>([
   [{ master: 'n2' }, /during a move/],
   [{ volumes: [] }, /cannot take a snapshot/],
   [{ fields: { jointlyWritten: [VOLUME] } }, /Another app/],
-  [{ olderNode: 'n2' }, /newer version of covey on n2/],
   [{ next: postgres('14'), fields: { data: { from: 'snapshots', choices: [] } } }, /downgraded/],
 ])('refuses %j', async (scenario, error) => {
   await expect(deploy(scenario).check()).rejects.toThrow(error);

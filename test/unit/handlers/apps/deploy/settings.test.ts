@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { namedAppSource } from '../../../../../src/app/identity.ts';
 import { recordSchema } from '../../../../../src/app/record.ts';
-import { withDefaultDomain } from '../../../../../src/app/settings/change.ts';
 import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { appSummarySchema } from '../../../../../src/app/settings/summary.ts';
 import { createWarningPrinter } from '../../../../../src/cli/warning-text.ts';
@@ -13,7 +12,6 @@ import { deployRelease } from '../../../../../src/handlers/apps/deploy/deploy-re
 import type { DeployDeps, ReleaseSpec } from '../../../../../src/handlers/apps/deploy/stages.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import type { Problem } from '../../../../../src/lib/problem.ts';
-import { createWarning } from '../../../../../src/lib/warnings.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 import { full, release, running } from '../../../engine/planner/cases.ts';
@@ -36,10 +34,6 @@ interface Scenario {
   snapshots?: string[];
   /** Further fields of the release. */
   inspected?: object;
-  /** Further fields of the release if n2 inspects it. */
-  inspectedOnOther?: object;
-  /** The capabilities that the other node reports. */
-  capabilities?: string[];
 }
 
 /** Deploys `shop` to fake nodes, and returns the steps before the plan, the plan and the record. */
@@ -53,6 +47,7 @@ async function deploy(scenario: Scenario) {
     inspect: { ...release({ master: 'n1', volumes }), ...scenario.inspected },
     survey: { ...survey, containers: old ? [running('db')] : [], unnamed: old ? ['db:/db'] : [] },
     writes: { files: {} },
+    compare: { restartsAll: 'the node is fake' },
     'image-volumes': { ids: { db: 'sha256:1' }, origins: {}, volumes: declared },
   };
   const operation: AppOperation = {
@@ -66,8 +61,6 @@ async function deploy(scenario: Scenario) {
       steps.push(`${action.kind}@${node}${'unused' in action ? ` ${action.unused}` : ''}`);
       if (steps.filter((step) => step.startsWith('inspect')).length === rejectedAt)
         throw new CoveyError('invalid', 'No.');
-      if (action.kind === 'inspect' && node === 'n2' && scenario.inspectedOnOther)
-        return { ...Object(results.inspect), ...scenario.inspectedOnOther };
       return results[action.kind];
     },
     forget: async (_node, _title, { kind }) => void steps.push(`undo ${kind}`),
@@ -77,12 +70,7 @@ async function deploy(scenario: Scenario) {
   const entries = old
     ? [{ key: 'app/shop', value: JSON.stringify(old), modifyIndex: 1, createIndex: 1 }]
     : [];
-  const reportOf = (capabilities: string[] | undefined) => ({
-    entries: [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }],
-  });
-  const reports = { n1: reportOf(['app-settings', 'data-files']), n2: reportOf(scenario.capabilities) };
   const deps: DeployDeps = fakeContext({
-    gossip: { states: () => new Map(Object.entries(reports)), contacts: () => new Map() },
     node: 'n1',
     deployRoot: '/deploy',
     vault: { list: async () => new Map() },
@@ -212,62 +200,5 @@ describe('an adoption', () => {
     const withPort = { ...adopted, haproxy: { git: {}, 'shop-port-5432': {} } };
     expect(rollbackSettings(withPort, target, [target]).settings).toMatchObject({ forwarded_ports: [5432] });
     expect(rollbackSettings(legacy, target, [target])).toEqual({ settings: null, volumes: [] });
-  });
-});
-
-describe('a wildcard host in a CADDYFILE', () => {
-  const domains = ['*.example.com'];
-  const scenario = { old: legacy, spec: { settings: null }, inspected: { domains }, dryRun: true };
-
-  it('is refused while a node runs an older version', async () => {
-    const { error, steps } = await deploy(scenario);
-    const message = expect.stringContaining('*.example.com needs a newer version of covey on n2');
-    expect([error, steps.at(-1)]).toMatchObject([{ code: 'refused', message }, 'undo fetch']);
-  });
-
-  it('is accepted if all nodes support it, or if the app has it already', async () => {
-    expect((await deploy({ ...scenario, capabilities: ['app-settings'] })).error).toBeUndefined();
-    expect((await deploy({ ...scenario, old: { ...legacy, domains } })).error).toBeUndefined();
-  });
-});
-
-describe('a release whose proxy labels affect a site', () => {
-  const sites = [{ url: 'https://a.test', service: 'web', port: 80 }];
-  const siteLabels = [{ domain: 'a.test', site: 'a.test', label: 'auth', restricts: true, applied: true }];
-  const unlabelled = { summary: appSummarySchema.parse({ sites }) };
-  const inspected = { summary: appSummarySchema.parse({ sites, siteLabels }) };
-  const scenario = { inspected, capabilities: ['app-settings'], dryRun: true };
-  const old = { ...legacy, settings: EMPTY };
-  const refusal = { code: 'refused', message: expect.stringMatching(/a\.test.* n2/) };
-
-  it.each([
-    ['a new app', {}],
-    ['a new commit', { old: { ...old, commit: 'earlier' } }],
-    ['changed settings', { old, spec: { settings: { ...EMPTY, unpublished: [1] } } }],
-  ])('is refused for %s while a node runs 0.3.0', async (_, more) => {
-    expect((await deploy({ ...scenario, ...more })).error).toMatchObject(refusal);
-  });
-
-  it('is refused if it withholds the default domain, which an older node would serve', async () => {
-    const warnings = [createWarning('label-not-applied', { message: 'Not served.' })];
-    const settings = withDefaultDomain(EMPTY, 'a.test');
-    const withheld = { summary: appSummarySchema.parse({ warnings }) };
-    expect((await deploy({ ...scenario, inspected: withheld, spec: { settings } })).error).toMatchObject(
-      refusal,
-    );
-  });
-
-  it('is accepted after the upgrade, and if it is already running', async () => {
-    const capabilities = ['app-settings', 'data-files'];
-    expect((await deploy({ ...scenario, capabilities })).error).toBeUndefined();
-    expect((await deploy({ ...scenario, old })).error).toBeUndefined();
-  });
-
-  it('is inspected on the coordinator if its master runs 0.3.0, which reports no labels', async () => {
-    const onOlder = { ...scenario, spec: { master: 'n2' }, inspectedOnOther: unlabelled };
-    const { error, steps } = await deploy(onOlder);
-    expect(error).toMatchObject(refusal);
-    expect(steps).toEqual(['fetch@n2', 'inspect@n2', 'fetch@n1', 'inspect@n1', 'undo fetch', 'undo fetch']);
-    expect((await deploy({ ...onOlder, inspected: unlabelled })).error).toBeUndefined();
   });
 });

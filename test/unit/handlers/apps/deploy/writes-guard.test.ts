@@ -22,24 +22,11 @@ interface Scenario {
   found?: object;
   record?: object;
   request?: Partial<AppOperation>;
-  olderNode?: string;
 }
 
-function cluster({ found = { writes: WRITES }, record = {}, request, olderNode }: Scenario = {}) {
-  const members = ['n1', 'n2'].map(
-    (name) => ({ name, address: '127.0.0.1', state: 'alive', server: true }) as const,
-  );
-  const reportOf = (name: string) => {
-    const value = JSON.stringify({
-      version: '1',
-      address: '',
-      capabilities: name === olderNode ? [] : ['data-files'],
-    });
-    return [name, { entries: [{ key: 'peer', value }] }] as const;
-  };
+function cluster({ found = { writes: WRITES }, record = {}, request }: Scenario = {}) {
   const deps = fakeContext({
     deployRoot: '/deploy',
-    gossip: { states: () => new Map(members.map(({ name }) => reportOf(name))), contacts: () => new Map() },
     memory: fakeMemory({ nodes: [{ name: 'n1', writes: [{ app: 'shop', deployId: '1', ...WRITES }] }] }),
   });
   const prepared: Action[] = [];
@@ -48,7 +35,7 @@ function cluster({ found = { writes: WRITES }, record = {}, request, olderNode }
     return { files: {}, ...found };
   };
   const operation = { prepare, dryRun: false, ...request } as AppOperation;
-  const app = { operation, members, existing: { name: 'shop', record: recordWith(record) } };
+  const app = { operation, existing: { name: 'shop', record: recordWith(record) } };
   return {
     prepared,
     guard: (input?: object) =>
@@ -83,13 +70,10 @@ describe('an operation that replaces a release with unprotected writes', () => {
     expect(await cluster({ record: { deploy_id: '2' } }).guard(failover)).toEqual({});
   });
 
-  it.each<Scenario>([{ record: { settings: null } }, { olderNode: 'n1' }])(
-    'is not checked with %j',
-    async (scenario) => {
-      const { guard, prepared } = cluster(scenario);
-      expect([await guard(), prepared]).toEqual([{}, []]);
-    },
-  );
+  it('is not checked for an app without settings', async () => {
+    const { guard, prepared } = cluster({ record: { settings: null } });
+    expect([await guard(), prepared]).toEqual([{}, []]);
+  });
 });
 
 it('a release that has no writes yet is checked again before the commit, if it has a writable mount', async () => {
@@ -111,11 +95,6 @@ describe('the settings of an Up', () => {
       { path: './state', use: 'data' },
     ]);
     expect(settings).toMatchObject({ finds_data_files: true, paths: [{ path: './state', file: 'other' }] });
-  });
-
-  it('have no data files while a node cannot store them', async () => {
-    const paths = [{ path: './app.db', use: 'data', inferred: true, file: 'sqlite' }];
-    expect(await cluster({ olderNode: 'n2' }).settingsWith(paths)).toEqual(appSettingsSchema.parse({}));
   });
 });
 

@@ -9,7 +9,6 @@ import { startHandler } from '../../../../../src/handlers/apps/lifecycle/start.t
 import { stopHandler } from '../../../../../src/handlers/apps/lifecycle/stop.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
-import { APP_SETTINGS_CAPABILITY } from '../../../../../src/observed/facts.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 import { fakePeers } from '../../../../support/peers.ts';
@@ -24,7 +23,7 @@ interface World {
   running?: Record<string, string[]>;
   failsAt?: string;
   down?: string[];
-  capabilities?: string[];
+  version?: string;
   volumes?: string[];
 }
 
@@ -74,9 +73,8 @@ function cluster(fields: object, world: World = {}) {
   const actions = new Map<string, Action>();
   const undone: string[] = [];
   const peerFact = {
-    version: '0.3.0',
+    version: world.version ?? '0.4.0',
     address: '',
-    capabilities: world.capabilities ?? [APP_SETTINGS_CAPABILITY],
   };
   const state = { entries: [{ key: 'peer', value: JSON.stringify(peerFact) }] };
   const context = fakeContext({
@@ -301,7 +299,7 @@ it.each<[string, 'stop' | 'start' | 'restart', object, World, object, string, st
   ['an unknown app', 'stop', {}, {}, { app: 'blog' }, 'not-found', 'blog'],
   ['an unknown service', 'stop', {}, {}, { services: ['constructor'] }, 'not-found', 'constructor'],
   ['a master that is down', 'stop', {}, { down: ['n1'] }, {}, 'refused', 'n1'],
-  ['a node with an older version', 'stop', {}, { capabilities: [] }, {}, 'refused', 'newer version'],
+  ['a node with too old a version', 'stop', {}, { version: '0.3.0' }, {}, 'refused', 'runs 0.3.0'],
   ['a start during an import', 'start', IMPORTING, {}, {}, 'refused', 'root@old'],
   ['a restart during an import', 'restart', IMPORTING, {}, {}, 'refused', 'root@old'],
   [

@@ -11,26 +11,20 @@ const { signal } = new AbortController();
 const RECORD = { master: 'n1', slave: 'n2', deploy_id: 'd1', settings: {} };
 
 describe('the node of a rehearsal', () => {
-  function admit({ record = {}, spec = {}, live = ['n1', 'n2', 'n3'], older = '' }) {
+  function admit({ record = {}, spec = {}, live = ['n1', 'n2', 'n3'] }) {
     const warnings: string[] = [];
-    const stateOf = (node: string) => {
-      const peer = { version: '1', address: '', capabilities: node === older ? [] : ['rehearsal'] };
-      return [node, { entries: [{ key: 'peer', value: JSON.stringify(peer) }] }] as const;
-    };
-    const gossip = { states: () => new Map(live.map(stateOf)), contacts: () => new Map() };
     const requested = {
       operation: { emit: ({ warningDetail }) => warnings.push(warningDetail.reason) },
       spec: { master: 'n1', slave: 'n2', data: { from: 'volumes' }, ...spec },
       settings: {},
-      members: live.map((name) => ({ name, state: 'alive' })),
       live,
     };
     const existing = { name: 'shop', record: { ...RECORD, ...record } };
-    return { node: admitRehearsal({ gossip } as never, requested as never, existing as never), warnings };
+    return { node: admitRehearsal(requested as never, existing as never), warnings };
   }
 
   it('is the slave', () => {
-    expect(admit({ older: 'n3' })).toEqual({ node: 'n2', warnings: [] });
+    expect(admit({})).toEqual({ node: 'n2', warnings: [] });
   });
 
   it('is the master, with a warning, if the app has no slave yet', () => {
@@ -46,8 +40,6 @@ describe('the node of a rehearsal', () => {
     ['update.sh would run', { spec: { update: true } }, 'refused', 'update.sh'],
     ['the app is a preview', { record: { trial: {} } }, 'refused', 'preview'],
     ['the replica is down', { live: ['n1', 'n3'], spec: { slave: 'n3' } }, 'unavailable', 'n2 is not alive'],
-    ['the master is older', { older: 'n1' }, 'refused', 'n1 runs an older version'],
-    ['the replica is older', { older: 'n2' }, 'refused', 'n2 runs an older version'],
   ])('is not chosen if %s', (_, options, code, text) => {
     expect(() => admit(options)).toThrow(
       expect.objectContaining({ code, message: expect.stringContaining(text) }),

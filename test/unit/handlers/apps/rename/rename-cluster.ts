@@ -62,6 +62,7 @@ export interface RenameScenario {
 
 function resultOf(action: Action, { volume = 'store_data', containers, subnet }: RenameScenario): unknown {
   if (action.kind === 'fetch') return { commit: action.commit, hasSettings: true, isBounded: true };
+  if (action.kind === 'writes') return { files: {} };
   if (action.kind === 'snapshot') return { snapshots: { shop_data: 'shop_data@now' } };
   if (action.kind === 'inspect')
     return {
@@ -163,7 +164,7 @@ export async function renameCluster(scenario: RenameScenario = {}) {
     },
   };
   const report = {
-    entries: [{ key: 'peer', value: '{"version":"1","address":"","capabilities":["app-settings"]}' }],
+    entries: [{ key: 'peer', value: '{"version":"1","address":""}' }],
   };
   const deps = fakeContext({
     node: 'n3',

@@ -301,7 +301,7 @@ describe('recovery after the coordinator has died', () => {
     expect(cluster.keysOf('store')).toEqual([]);
     expect(cluster.json('covey/hold/shop')?.state ?? 'returned').toBe('returned');
     const baseline = STEPS.indexOf(step) > STEPS.indexOf('hold@n1') ? ['baseline@n1'] : [];
-    expect([...cluster.applied.keys()]).toEqual(['inspect@n1', 'survey@n1', ...baseline]);
+    expect([...cluster.applied.keys()]).toEqual(['inspect@n1', 'survey@n1', 'writes@n1', ...baseline]);
   });
 
   it.each(STEPS.slice(commitAt + 1))('before %s leaves only the new app', async (step) => {

@@ -111,25 +111,6 @@ test("a node sums the usage of each service's containers, and omits a service th
   });
 });
 
-test("merges an older peer's series into the day, and reports them as missing from other ranges", async () => {
-  const old = { sites: [site('a.example', [5, 5])], certificates: [certificate(9)] };
-  const nodes = (intervalMs: number) => ({
-    n1: { intervalMs, sites: [site('a.example', [1, 2])] },
-    old,
-    idle: {},
-  });
-  expect(await callTraffic(nodes(TEN_MINUTES), APP, 'day')).toMatchObject({
-    sites: [{ requests: [6, 7] }],
-    problems: [],
-  });
-  expect(await callTraffic(nodes(20_000), APP, 'hour')).toMatchObject({
-    intervalMs: 20_000,
-    sites: [{ requests: [1, 2] }],
-    certificates: [certificate(9)],
-    problems: [expect.stringMatching(/^old: .*older version/)],
-  });
-});
-
 test('rejects an unknown range', async () => {
   await expect(callTraffic({ n1: {} }, APP, 'constructor')).rejects.toMatchObject({ code: 'invalid' });
 });

@@ -46,8 +46,8 @@ test('an app that is being imported has no previews', () => {
   expect(describe).toThrow('its import has not finished');
 });
 
-test('new rules are refused while a node is older, and existing ones are carried over', () => {
-  const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '' }) }];
+test('new rules with addresses are refused while a node runs 0.4.0, and existing ones are carried over', () => {
+  const entries = [{ key: 'peer', value: JSON.stringify({ version: '0.4.0', address: '' }) }];
   const gossip = { states: () => new Map([['n1', { entries }]]), contacts: () => new Map() };
   const deploy = (spec: object, fields: object) =>
     withRequestedProtection(
@@ -61,7 +61,9 @@ test('new rules are refused while a node is older, and existing ones are carried
       },
       recordWith(fields),
     );
-  expect(() => deploy(protectedApp, {})).toThrow('needs a newer version of covey on n1');
+  expect(() => deploy({ protection: [{ ...rule, from: ['192.0.2.0/24'] }] }, {})).toThrow(
+    'needs a newer version of covey on n1',
+  );
   expect(deploy({}, protectedApp).protection).toEqual([rule]);
   expect(deploy({ protection: [] }, protectedApp)).not.toHaveProperty('protection');
 });

@@ -12,14 +12,14 @@ import { fakePeers } from '../../../../support/peers.ts';
 const PASSWORD = 'correct horse battery';
 const signal = new AbortController().signal;
 
-function createCluster({ isMasterDown = false, capabilities = ['app-settings', 'address-rules'] } = {}) {
+function createCluster({ isMasterDown = false, version = '0.5.0' } = {}) {
   const kv = fakeKv();
   const record = { repo_url: 'r', branch: 'b', master: 'n1', deploy_id: 'd1', domains: ['a.com', 'b.com'] };
   const frontend = { mode: 'tcp', bind: ['*:5432'] };
   const haproxy = { db: { frontend, backends: [{ ct: 'db-1', port: 5432, peer_port: 5432 }] } };
   kv.write('app/shop', JSON.stringify({ ...record, haproxy }));
   kv.write('covey/config', JSON.stringify({ 'addresses.office': { value: '192.0.2.0/24' } }));
-  const entries = [{ key: 'peer', value: JSON.stringify({ version: '1', address: '', capabilities }) }];
+  const entries = [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }];
   const guard = { op: 'check-not-exists', key: 'lock-lost' };
   const context = fakeContext({
     node: 'n1',
@@ -99,8 +99,8 @@ test.each<[Partial<ProtectRequest>, string]>([
   expect(await stored()).not.toHaveProperty('port_protection');
 });
 
-test('protection is refused while a node has an older version', async () => {
-  await expect(createCluster({ capabilities: [] }).protect({})).rejects.toThrow('needs a newer version');
+test('protection is refused while a node is too old', async () => {
+  await expect(createCluster({ version: '0.3.0' }).protect({})).rejects.toThrow('n1 runs 0.3.0');
 });
 
 test('the call fails if the master has not applied the stored protection', async () => {
@@ -128,7 +128,7 @@ test('a port stays protected when all sites become public, until a request names
 });
 
 test('addresses are refused while a node has version 0.4.0', async () => {
-  const { protect } = createCluster({ capabilities: ['app-settings'] });
+  const { protect } = createCluster({ version: '0.4.0' });
   await expect(protect({ from: ['office'] })).rejects.toThrow(
     'by address needs a newer version of covey on n1',
   );

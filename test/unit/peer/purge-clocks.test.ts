@@ -6,10 +6,7 @@ import { createNodeGossip } from '../../../src/peer/gossip/gossip.ts';
 import type { PeerChannels } from '../../../src/rpc/channels.ts';
 import { findClockProblem } from '../../../src/volumes/purge.ts';
 
-/**
- * Starts the gossip of node1 with a node2 that reports this time. 0 simulates a peer of the
- * previous version, which reports none.
- */
+/** Starts the gossip of node1 with a node2 that reports this time. */
 function startWith(reportedTime: () => number) {
   const watch: ConsulMembers['watch'] = async function* (signal) {
     yield ['node1', 'node2'].map((name) => ({ name, state: 'alive', address: '10.0.0.1', server: true }));
@@ -36,11 +33,11 @@ function startWith(reportedTime: () => number) {
   return () => findClockProblem({ standing: gossip.clock(), snapshots: [], dueAt: now, now });
 }
 
-it('purges are allowed if the other peers are too old to report their time, but not if the clocks differ', async () => {
-  let time = 0;
-  const clockProblem = startWith(() => time);
+it('purges are allowed once another node has reported its time, but not if the clocks differ', async () => {
+  let aheadMs = 0;
+  const clockProblem = startWith(() => Date.now() - aheadMs);
   expect(clockProblem()).toBe('no other node has reported its time yet');
   await expect.poll(clockProblem).toBeNull();
-  time = Date.now() - 3_600_000;
+  aheadMs = 3_600_000;
   await expect.poll(clockProblem).toBe('its clock is 1 h ahead of node2');
 });

@@ -1,1 +1,0 @@
-export { storedModelSchema as projectModelSchema } from '../compose/model.ts';
