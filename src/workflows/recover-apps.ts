@@ -85,7 +85,7 @@ function dataObstacleOf(
   if (slave === '' || isLost(slave)) return withoutReplica('It has no surviving replica.');
   if (importing) return withoutReplica('Its import has not finished.');
   if (missingVolumes.length > 0)
-    return withoutReplica(`${slave} has no replica of volume ${missingVolumes.join(', volume ')}.`);
+    return withoutReplica(`${slave} has no copy of volume ${missingVolumes.join(', volume ')}.`);
   if (unreplicated.length === 0) return undefined;
   return missingDataError(app, `Only ${master} has the data in ${unreplicated.join(', ')}.`);
 }

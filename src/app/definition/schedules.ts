@@ -181,7 +181,7 @@ export function failoverWarnings(
     if (every < limits.maxAge) return [];
     return createWarning('failover-replica-interval', {
       volume,
-      message: `Volume ${volume} is replicated every ${formatDuration(every)}, but automatic failover requires replicas newer than ${formatDuration(limits.maxAge)}, so it will often be refused.`,
+      message: `Volume ${volume} is replicated every ${formatDuration(every)}, but automatic failover requires data newer than ${formatDuration(limits.maxAge)}, so it will often be refused.`,
       fix: 'Set a shorter interval in the label `covey.replicate`.',
     });
   });

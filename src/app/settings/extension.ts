@@ -34,7 +34,7 @@ const settingsKeys = z.object({
   'release-paths': optionalList('Mounted paths with code or configuration, which each release replaces.'),
   profiles: optionalList('The compose profiles to enable.'),
   master: optionalText('The node that runs the app after the first `covey up`.'),
-  slave: optionalText('The node that receives the replicas after the first `covey up`.'),
+  slave: optionalText('The replica after the first `covey up`.'),
 });
 
 /** The schema of `x-covey` in a compose file. The JSON Schema for editors is generated from it. */

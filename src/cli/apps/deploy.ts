@@ -54,7 +54,7 @@ export function deployCommand(): Command {
       ) => {
         const { master, fromReplica, requestId } = options;
         const request = { ...options, repo, branch, requestId: requestId || randomUUID() };
-        const question = fromReplica ? `Fail over to the replicas on ${master}?` : undefined;
+        const question = fromReplica ? `Fail over to the data on ${master}?` : undefined;
         await runOperationCommand(command, clusterMethods.Deploy, request, { ...options, question });
       },
     );

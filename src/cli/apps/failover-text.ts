@@ -46,7 +46,7 @@ const isOrBecomesAutomatic = ({ automatic, suspension }: FailoverSettings): bool
   automatic || ['small-cluster', 'importing'].includes(suspension);
 
 function automaticLines({ afterMs, maxAgeMs, intervalMs }: FailoverSettings): string[] {
-  const limit = intervalMs > 0 ? `, unless its replica is older than ${formatDuration(maxAgeMs)}` : '';
+  const limit = intervalMs > 0 ? `, unless its data is older than ${formatDuration(maxAgeMs)}` : '';
   return [`The replica starts the app ${formatDuration(afterMs)} after the master is lost${limit}.`];
 }
 

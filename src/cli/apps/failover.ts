@@ -186,7 +186,7 @@ function failOverNow(name: string, options: Options, command: Command): Promise<
       requestId: randomUUID(),
     };
   };
-  const question = () => `Fail over to the replicas on ${target}?`;
+  const question = () => `Fail over to the data on ${target}?`;
   return runOperationCommand(command, clusterMethods.Deploy, request, { ...options, question });
 }
 

@@ -29,7 +29,7 @@ master to \`--to\`, with \`--replica\` or \`--no-replica\`. That does not restar
 app.
 
 If the master is lost, \`--from-replica\` fails over (takeover): the running
-commit starts from the replicas on the new master. This loses the writes since
+commit starts from the data on the new master. This loses the writes since
 the last replication. Pass \`--replica\` to replicate to another node afterwards.
 \`covey failover now\` is the short form for a failover to the replica.
 
@@ -47,7 +47,7 @@ export function moveCommand(): Command {
     .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node after the move'))
     .addOption(replicaOption('--no-replica', 'leave the app without a replica'))
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
-    .option('--from-replica', 'fail over from a lost master: start the app from the replicas on the new node')
+    .option('--from-replica', 'fail over from a lost master: start the app from the data on the new node')
     .option('--yes', 'skip all confirmations: a newer commit, `--from-replica` and unprotected writes')
     .option('--update', "run the release's update.sh before starting the app")
     .option('--wait', WAIT_HELP)
@@ -79,7 +79,7 @@ export function moveCommand(): Command {
           ? confirmCommit(app, move, session)
           : move;
       };
-      const question = fromReplica ? `Fail over to the replicas on ${to}?` : undefined;
+      const question = fromReplica ? `Fail over to the data on ${to}?` : undefined;
       await runOperationCommand(command, clusterMethods.Deploy, request, { ...options, question });
     });
 }

@@ -130,7 +130,7 @@ export function assertReplicas(
   });
   if (missing.length === 0) return;
   const { slave } = existing.record;
-  throw new CoveyError('refused', `${master} has no replica of ${formatVolumeList(missing)}.`, {
+  throw new CoveyError('refused', `${master} has no copy of ${formatVolumeList(missing)}.`, {
     hint:
       slave && slave !== master
         ? `Fail over to the app's replica instead, with \`--master ${slave}\`.`

@@ -61,7 +61,9 @@ const slaveDownWarning = (node: string): Problem =>
 /** The user may only have forgotten to name the slave. */
 function slaveRemovedWarning(former: string, { master, volumes, protection_goal: goal }: AppRecord): Problem {
   const loss =
-    volumes.length > 0 ? `there is no replica of ${formatVolumeList(volumes)}` : 'the app cannot fail over';
+    volumes.length > 0
+      ? `there is no second copy of ${formatVolumeList(volumes)}`
+      : 'the app cannot fail over';
   return createWarning('slave-removed', {
     node: former,
     message: `The app no longer has a replica (it was ${former}), so ${loss}.`,
@@ -143,7 +145,7 @@ function takeoverWarnings(input: DeployInput, old: AppRecord): Problem[] {
       node: master,
       volume,
       subject: replica.snapshot,
-      message: `The newest replica of volume ${volume} on ${master} is ${formatAge(now - replica.at)} (${replica.snapshot}). The app loses all later writes.`,
+      message: `The newest copy of volume ${volume} on ${master} is ${formatAge(now - replica.at)} (${replica.snapshot}). The app loses all later writes.`,
     });
   });
   if (old.slave && old.slave !== master) {

@@ -94,7 +94,7 @@ async function compareVolume(
     const snapshot = (await findNewestSnapshots(store, volumes, deps.setVolumesOf(app.name)))[volume]
       ?.snapshot;
     if (snapshot === undefined)
-      return { result: 'skipped', detail: `${node} has no replica of volume ${volume}` };
+      return { result: 'skipped', detail: `${node} has no copy of volume ${volume}` };
     using _held = await replicaChecks.hold(snapshot);
     let findings: Awaited<ReturnType<typeof findDamage>>;
     try {

@@ -82,7 +82,7 @@ async function cloneReplicas(
   for (const volume of record.volumes) {
     const replica = replicas[volume];
     if (replica === undefined || isEarlierData(record, { volume, at: replica.at }))
-      throw new CoveyError('not-found', `${node} has no replica of volume ${volume}.`, {
+      throw new CoveyError('not-found', `${node} has no copy of volume ${volume}.`, {
         hint: `Run \`covey volume list ${app}\` to check the replication.`,
       });
     const source = store.snapshotPath(replica.snapshot);

@@ -140,9 +140,9 @@ describe('a manual failover', () => {
     const unconfirmed = await deployManualTo('node1', '--from-replica');
     expect(unconfirmed.stderr).toMatch(/Cannot ask for confirmation/);
     const plan = await must('node3', 'covey', 'failover', 'now', manual.name, '--plan');
-    expect(plan).toMatch(/The newest replica of volume \S+ on node1 is .* old \(.*_data@/);
+    expect(plan).toMatch(/The newest copy of volume \S+ on node1 is .* old \(.*_data@/);
     const elsewhere = await deployManualTo('node3', '--from-replica', '--yes');
-    expect(elsewhere.stderr).toMatch(/node3 has no replica[\s\S]*replica instead, with `--master node1`/);
+    expect(elsewhere.stderr).toMatch(/node3 has no copy[\s\S]*replica instead, with `--master node1`/);
     expect(await record(manual.name)).toEqual(before);
   });
 

@@ -120,7 +120,7 @@ it('an app stays down if it would start without a part of its data', async () =>
   expect([exitCode, state.started]).toEqual([1, ['shop']]);
   const [, result] = stdout.split('Failed over 1 of 6 apps.');
   expect(result).toContain('alone: Stays down. It has no surviving replica.');
-  expect(result).toContain('uncopied: Stays down. b has no replica of volume');
+  expect(result).toContain('uncopied: Stays down. b has no copy of volume');
   expect(result).toMatch(
     /partial: Stays down. Only a has the data in \/srv\/uploads.\n.*covey failover now partial/,
   );

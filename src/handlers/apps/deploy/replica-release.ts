@@ -33,7 +33,7 @@ export async function withReleaseOfReplicas(
   if (target === undefined) return spec;
   const warning = createWarning('release-rolled-back', {
     subject: target.record.deploy_id ?? '',
-    message: `${spec.master} did not receive the databases of ${name} after their last conversion or its rollback, so the failover starts the release that can read its replicas.`,
+    message: `${spec.master} did not receive the databases of ${name} after their last conversion or its rollback, so the failover starts the release that can read its data.`,
     fix: 'Repeat the upgrade or the rollback.',
   });
   operation.emit(warningProgress(name, warning));

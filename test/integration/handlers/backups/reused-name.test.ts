@@ -118,7 +118,7 @@ it("refuses a failover to a destroyed app's replica, until the new app has its o
   await deploy();
   await write('new');
   of('n1').isOff = true;
-  await expect(failOver()).rejects.toThrow('n2 has no replica');
+  await expect(failOver()).rejects.toThrow('n2 has no copy');
   of('n1').isOff = false;
   await backup();
   of('n1').isOff = true;

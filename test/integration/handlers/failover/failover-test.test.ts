@@ -182,11 +182,11 @@ it("records a failure without the values of the app's variables, until the sched
 });
 
 it.each([
-  ['a replica', async () => changeRecord({ volumes: [VOLUME, LOGS] }), `no replica of volume ${LOGS}`],
+  ['a replica', async () => changeRecord({ volumes: [VOLUME, LOGS] }), `no copy of volume ${LOGS}`],
   [
     'a replica that is not of an earlier app',
     async () => changeRecord({ earlier_data: [{ volume: VOLUME, until: Date.now() + 1_000 }] }),
-    `no replica of volume ${VOLUME}`,
+    `no copy of volume ${VOLUME}`,
   ],
   ['the release', () => rm(release, { recursive: true }), 'does not have the running release'],
 ])('fails if the slave lacks %s', async (_, prepare, message) => {

@@ -47,7 +47,7 @@ describe('assertReplicas', () => {
   it('requires a replica of each retained volume', () => {
     expect(() => assertReplicas(existing('n2'), 'n2', ['a'], { a: replica })).not.toThrow();
     expect(() => assertReplicas(existing('n2'), 'n2', ['a', 'b'], { a: replica })).toThrow(
-      /n2 has no replica of volume b/,
+      /n2 has no copy of volume b/,
     );
   });
 

@@ -125,7 +125,7 @@ describe('a deploy', () => {
     expect(forgotten.warnings).toEqual([
       aWarning('slave-removed', {
         node: 'n2',
-        message: expect.stringContaining(`no replica of volume ${identity.project}_a`),
+        message: expect.stringContaining(`no second copy of volume ${identity.project}_a`),
         fix: expect.stringContaining('--replica n2'),
       }),
     ]);

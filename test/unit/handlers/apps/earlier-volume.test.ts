@@ -23,5 +23,5 @@ it('the snapshots of a volume that is declared again are no replicas, also after
   const existing = { name: 'foo', record: first, index: 1 };
   const second = await recordAfter({ ...input({ before: after, after }), existing });
   for (const record of [first, second])
-    expect(() => assertReplicas({ ...existing, record }, 'n2', [search], replicas)).toThrow('has no replica');
+    expect(() => assertReplicas({ ...existing, record }, 'n2', [search], replicas)).toThrow('has no copy');
 });

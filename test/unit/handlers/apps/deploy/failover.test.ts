@@ -86,7 +86,7 @@ it('a failover that splits a shared host gets a warning, and its claims are not 
   expect([update?.record.master, update?.claims]).toEqual(['n2', undefined]);
 });
 
-it('a failover is refused if the new master has no replica of a volume', async () => {
+it('a failover is refused if the new master has no copy of a volume', async () => {
   await expect(failOver({})).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining(volume),
