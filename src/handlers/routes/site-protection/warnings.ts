@@ -2,6 +2,7 @@ import type { PublishedPort } from '../../../app/definition/host-needs.ts';
 import { upstreamsOf } from '../../../app/definition/sites.ts';
 import { isAddressOnly, rulesForHost } from '../../../app/protection.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
+import { proxiedPortsIn } from '../../../app/settings/routes/ports.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { isLoopbackPort, portRuleWarnings, unprotectedEntriesOf } from './port-rules.ts';
@@ -45,10 +46,16 @@ function hostSiteWarning({ service, port }: HostSite): Problem {
   });
 }
 
+/** Names a generated entry by its port, because the user has not written a section for it. */
+function entryText(section: string): string {
+  const [port] = proxiedPortsIn([section]);
+  return port === undefined ? `the HAPROXY section ${section}` : `port ${port}`;
+}
+
 function bypassWarnings(record: AppRecord, ports: readonly PublishedPort[]): Problem[] {
   const reachable = ports.filter((port) => !isLoopbackPort(port));
   const bypasses = [
-    ...unprotectedEntriesOf(record).map((section) => `the HAPROXY section ${section}`),
+    ...unprotectedEntriesOf(record).map(entryText),
     ...reachable.map(({ service, from }) => `port ${from} of the service ${service}`),
   ];
   if (bypasses.length === 0) return [];

@@ -32,6 +32,12 @@ test.each<[string, object, object, string[]]>([
     ['the HAPROXY section b'],
   ],
   [
+    'an unprotected port from the compose file',
+    { a: plain(5432), 'shop-port-25': plain(25) },
+    withSites,
+    ['does not apply to port 25.'],
+  ],
+  [
     'a range with one protected port',
     { a: entry(['5432-5433'], { peer_port: 5432 }) },
     withSites,
