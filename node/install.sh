@@ -125,7 +125,7 @@ for value in "$NAME" "$ADDRESS" "$INTERFACE" "$JOIN" "$EXPECT" "$ENCRYPT" "$CONS
   esac
 done
 case $CERTIFICATES in '' | acme | internal) ;; *) die '`--certificates` must be acme or internal.' ;; esac
-case $CONSUL in '' | open | closed | ready | eager) ;; *) die '`--consul` must be closed or open. To close an open cluster, use ready, then eager, then closed (see docs/guides/access.md).' ;; esac
+case $CONSUL in '' | open | closed | ready | eager) ;; *) die '`--consul` must be closed or open. To close an open cluster, use ready, then eager, then closed (see docs/guides/secure-consul.md).' ;; esac
 case $EXPECT in *[!0-9]*) die '`--expect` must be a number.' ;; esac
 # A joining node that elects itself as the leader would be rejected by the others.
 if [ -n "$JOIN" ] && [ "${EXPECT:-1}" -lt 2 ]; then

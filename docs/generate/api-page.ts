@@ -9,7 +9,7 @@ operator certificate or with a token in the metadata (\`authorization: Bearer TO
 requires a node certificate, which can also call \`Cluster\`.
 
 The definitions are in \`proto/covey/v1/*.proto\`. Peers also support server reflection and serve \`grpc.health.v1\`. The
-[CLI](cli.md) is a client of this API, and [gRPC clients](../guides/access.md#grpc-clients) has an example with
+[CLI](cli.md) is a client of this API, and [gRPC clients](access.md#grpc-clients) has an example with
 grpcurl.
 
 These rules apply to all calls:

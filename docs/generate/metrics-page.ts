@@ -6,7 +6,7 @@ import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 const intro = `# Metrics
 
 Each peer exports these metrics at \`/metrics\`, in the Prometheus text format.
-[Monitoring](../guides/monitoring.md#prometheus) explains how to scrape them, and
+[Monitor with Prometheus](../guides/prometheus.md) explains how to scrape them, and
 [examples/monitoring](../../examples/monitoring/README.md) contains a dashboard and alert rules. \`npm run docs\` generates
 this page from \`src/handlers/metrics\`.
 

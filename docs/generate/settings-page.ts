@@ -8,7 +8,7 @@ import { root } from './root.ts';
 const intro = `# Peer settings
 
 The peer reads its settings from \`/etc/covey/covey.yml\`, or from the file that \`COVEY_CONFIG\` specifies. Environment
-variables override the file, and the file overrides the [cluster settings](../guides/nodes.md#cluster-settings) and the
+variables override the file, and the file overrides the [cluster settings](../guides/cluster-settings.md) and the
 defaults. A key with a dot, such as \`log.level\`, is nested in the file:
 
 \`\`\`yaml
@@ -42,12 +42,12 @@ const notes = `
   \`install.sh --address\` sets. These two settings only verify that address.
 - \`state\`, \`run\`: if you change them, also change the mounts of HAProxy and Caddy in \`docker-compose.yml\`.
 - \`acme\`, \`certificates\`: see [Site certificates](../guides/certificates.md).
-- \`containerLogs\`: see [App logs](../guides/operate.md#log-rotation).
-- \`login\`: see [Single sign-on](../guides/access.md#single-sign-on). In environment variables, separate \`login.sites\` with
+- \`containerLogs\`: see [App logs](containers.md#log-rotation).
+- \`login\`: see [Single sign-on](../guides/single-sign-on.md). In environment variables, separate \`login.sites\` with
   commas, and write \`login.roles\` as JSON.
 - \`cutover\`: see [Request holding](../concepts/architecture.md#request-holding).
-- \`webhooks\`: see [Add a webhook](../guides/monitoring.md#add-a-webhook) for the keys of each entry.
-- \`edge.trusted\`, \`edge.proxyProtocol\`: see [CDNs and load balancers](../guides/dns.md#cdns-load-balancers-and-tunnels). In environment
+- \`webhooks\`: see [Receivers](events.md#receivers) for the keys of each entry.
+- \`edge.trusted\`, \`edge.proxyProtocol\`: see [CDNs and load balancers](../guides/cdn.md). In environment
   variables, separate the addresses with commas.
 - \`edge.linger\`, \`edge.processes\`: after each reload of HAProxy, the old process keeps running while it has open
   connections. When either limit is reached, the process is stopped and its connections are closed.

@@ -148,7 +148,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.node }}, a former master of {{ $labels.app }}, has snapshots with data that the new master never received."
-          action: "covey snapshot list {{ $labels.app }}; see docs/guides/failover.md"
+          action: "covey snapshot list {{ $labels.app }}; see docs/guides/recover-files.md"
       - alert: CoveyOperationsFail
         expr: sum by (kind) (increase(covey_operations_total{outcome="failed"}[1h])) > 0
         labels: { severity: warning }
@@ -189,14 +189,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A host disk on {{ $labels.node }} is nearly full ({{ $labels.state }}). If it contains a sparse volume store file, running out of space stops all apps that have data."
-          action: "covey node doctor {{ $labels.node }}; see docs/guides/nodes.md"
+          action: "covey node doctor {{ $labels.node }}; see docs/guides/disk-space.md"
       - alert: CoveyDiskAtRisk
         expr: covey_finding{state="warning", check=~"disk growth|disk maintenance|store errors|store metadata"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "The check '{{ $labels.check }}' reports a warning on {{ $labels.node }}."
-          action: "covey node doctor {{ $labels.node }}; see docs/guides/nodes.md"
+          action: "covey node doctor {{ $labels.node }}; see docs/guides/disk-health.md"
       - alert: CoveyNodeUnwell
         expr: covey_finding{state="error", check!="host disk"} > 0
         for: 5m
@@ -209,4 +209,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The node certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
-          action: 'covey cluster ca renew; see "Renew certificates" in docs/guides/access.md'
+          action: 'covey cluster ca renew; see "Renew certificates" in docs/guides/node-certificates.md'

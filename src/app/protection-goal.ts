@@ -125,7 +125,7 @@ export function describeMissingMajority(members: ConsulMembers): { message: stri
   const servers = countServers(members);
   return {
     message: `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: losing one leaves no majority.`,
-    fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
+    fix: 'Add a witness. See docs/guides/witness.md.',
   };
 }
 

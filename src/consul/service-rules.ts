@@ -223,6 +223,6 @@ export function assertServiceJson(source: string, { isOld = false } = {}): void 
     throw new CoveyError(
       'invalid',
       joinSentences([`service.json has settings that are not allowed: ${problems.join('; ')}`]),
-      { hint: 'Correct these settings. See docs/guides/up.md, "Custom service definition".' },
+      { hint: 'Correct these settings. See docs/reference/consul-checks.md, "Custom service definition".' },
     );
 }

@@ -48,7 +48,7 @@ export async function waitWhileExcluded(config: Config, logger: Logger, signal: 
   const reason = await readIfExists(exclusionFile(config.state));
   if (reason === undefined) return;
   const error = new CoveyError('refused', `${reason} Its apps are stopped, and their data is retained.`, {
-    hint: 'Run `covey cluster rejoin` on this node. See docs/guides/recovery.md, "Recover from a lost majority".',
+    hint: 'Run `covey cluster rejoin` on this node. See docs/guides/lost-majority.md.',
   });
   logger.error({ hint: error.hint }, error.message);
   await recordStartFailure(config.state, error);

@@ -53,7 +53,7 @@ export interface TlsPaths {
 }
 
 const REISSUE_HINT =
-  'Renew the certificates of all nodes with `covey cluster ca renew`, as shown in docs/guides/access.md, "Renew certificates". To issue only a new one, run `covey cluster ca issue NAME --dir DIR --out DIR`.';
+  'Renew the certificates of all nodes with `covey cluster ca renew`, as shown in docs/guides/node-certificates.md, "Renew certificates". To issue only a new one, run `covey cluster ca issue NAME --dir DIR --out DIR`.';
 
 /**
  * Loads the CA certificate and this process's certificate and key, and checks that they match and
@@ -256,6 +256,6 @@ export async function openLiveTls(options: {
 export function assertPeersUseTls(encrypted: boolean): void {
   if (encrypted) return;
   throw new CoveyError('refused', 'Cannot send keys to another node, because the peers do not use TLS.', {
-    hint: 'Set up node certificates. See docs/guides/access.md, "Node and operator certificates".',
+    hint: 'Set up node certificates. See docs/guides/node-certificates.md.',
   });
 }

@@ -97,7 +97,7 @@ export async function assertCopyable(
     throw new CoveyError(
       'refused',
       `A copy of ${directory} would use more than half of the free space in the volume store.`,
-      { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".' },
+      { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
     );
   const devices = new Set<string>();
   const onLine = (line: string) => {

@@ -80,7 +80,7 @@ function dataObstacleOf(
     new CoveyError('refused', message, {
       hint:
         `${rejoinHint(app)} Otherwise run \`covey app destroy ${shellQuote(name)} --lost\` and ` +
-        `${hasData ? 'restore it from a backup (docs/guides/backups.md, "Restore from a backup")' : 'deploy it again'}.`,
+        `${hasData ? 'restore it from a backup (docs/guides/restore-backup.md)' : 'deploy it again'}.`,
     });
   if (slave === '' || isLost(slave)) return withoutReplica('It has no surviving replica.');
   if (importing) return withoutReplica('Its import has not finished.');

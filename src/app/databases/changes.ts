@@ -108,7 +108,7 @@ function findObstacle({ version, data }: StoredDatabase, { service }: Database) 
   if (needed <= data.freeBytes) return undefined;
   return {
     message: `The conversion needs ${formatSize(needed)} of free space, and only ${formatSize(data.freeBytes)} are free.`,
-    fix: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".',
+    fix: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.',
   };
 }
 

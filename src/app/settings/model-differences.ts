@@ -117,7 +117,7 @@ function networkDifferences(project: ChangedProject): SummaryDifference[] {
         reach === 'every-node' && !runsOnSeveralNodes(model.services[service] ?? {}) ? [service] : [],
       ),
       (list) => `The open ports of ${list} see every client as Docker's gateway.`,
-      "Do not trust or ban by address there. To see the clients, bind the port to the master's address, or use the PROXY protocol. See docs/guides/domains.md.",
+      "Do not trust or ban by address there. To see the clients, bind the port to the master's address, or use the PROXY protocol. See docs/guides/publish-port.md.",
     ),
   ];
 }

@@ -23,7 +23,7 @@ export function policyViolationError(tenant: string, violations: readonly Policy
     'denied',
     `The release uses settings that are not allowed for tenant ${tenant}:\n${lines.join('\n')}`,
     {
-      hint: 'Correct these settings, commit, and deploy again. `covey check --as tenant` reports them before a push, and "Rules for tenant apps" in docs/guides/tenants.md lists what is allowed.',
+      hint: 'Correct these settings, commit, and deploy again. `covey check --as tenant` reports them before a push, and "Rules for tenant apps" in docs/reference/tenants.md lists what is allowed.',
     },
   );
 }

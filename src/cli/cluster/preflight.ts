@@ -103,7 +103,7 @@ function membershipProblem(
       : `The machine is already node ${node.name} (${node.address}) of this cluster, and a node's name and address cannot change. Omit \`--name\` and \`--address\`.`;
   }
   const fix =
-    'Remove it from its cluster first (docs/guides/nodes.md, "Remove a node"), then move its /etc/covey to another path.';
+    'Remove it from its cluster first (docs/guides/remove-node.md), then move its /etc/covey to another path.';
   if (caDigest !== '') return `The machine belongs to another cluster as ${node.name || 'a node'}. ${fix}`;
   // An interrupted setup leaves the same name and address without a certificate, and can be
   // resumed.

@@ -22,6 +22,6 @@ export function publicAddressWarning(address: string): string | undefined {
   if (!isIPv4(address) || isPrivateAddress(address)) return undefined;
   return (
     `${address} is a public address. Close the internal ports with \`covey cluster firewall\`. ` +
-    'covey does not encrypt the connections that containers open to other nodes (docs/guides/network.md, "Traffic between nodes").'
+    'covey does not encrypt the connections that containers open to other nodes (docs/reference/network.md, "Traffic between nodes").'
   );
 }

@@ -15,7 +15,7 @@ interface WatchOptions {
 const help = `
 Runs until you press Ctrl-C. Each line has the time in UTC, the event's kind and
 a description. The first event, \`watch.begun\`, marks the start of the stream.
-"Add a webhook" in docs/guides/monitoring.md lists the kinds.
+"Event kinds" in docs/reference/events.md lists the kinds.
 
 Examples:
   covey cluster watch

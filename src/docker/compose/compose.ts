@@ -292,7 +292,7 @@ export function dockerEnvironment(settings: ComposeSettings) {
 
 /**
  * Returns the environment that selects a tenant's `docker login` credentials, or an empty one
- * without a tenant. See docs/guides/tenants.md.
+ * without a tenant. See docs/reference/tenants.md.
  */
 export const tenantLoginEnv = (
   { dockerConfig }: Pick<ComposeSettings, 'dockerConfig'>,

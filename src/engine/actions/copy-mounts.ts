@@ -103,7 +103,7 @@ async function extractArchive(
           'refused',
           `The data for volume ${volume} would use more than half of the free space in the volume store.`,
           {
-            hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".',
+            hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.',
           },
         );
       yield chunk;

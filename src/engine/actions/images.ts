@@ -437,7 +437,7 @@ export async function pullOrBuild(
     cgroup = await tenants.cgroup(tenant, signal);
     if (cgroup === undefined)
       report(
-        'This node cannot limit the resources that RUN instructions use. See docs/guides/tenants.md, "Rules for tenant apps".',
+        'This node cannot limit the resources that RUN instructions use. See docs/reference/tenants.md, "CPU and memory".',
       );
   }
   const neverPulled = Object.values(declared).flatMap((each) =>

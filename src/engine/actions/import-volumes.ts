@@ -46,7 +46,7 @@ export const importStep = defineNodeStep({
             `Volume ${name} cannot be copied to BTRFS: ${asCoveyError(thrown).message}`,
             {
               cause: thrown,
-              hint: 'See "Change the driver of a volume" in docs/guides/data.md.',
+              hint: 'See "Change the driver of a volume" in docs/reference/volumes.md.',
             },
           );
         });

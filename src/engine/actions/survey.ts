@@ -336,7 +336,7 @@ function subvolumeWarning(volume: string, paths: readonly string[]): Problem {
   return createWarning('volume-has-subvolumes', {
     volume,
     message: `Volume ${volume} contains BTRFS subvolumes: ${list}. Each snapshot copies them file by file, and they become plain directories after a move or a restore.`,
-    fix: 'To convert them to directories permanently, see docs/guides/data.md, "Nested subvolumes".',
+    fix: 'To convert them to directories permanently, see docs/reference/volumes.md, "Nested subvolumes".',
   });
 }
 

@@ -111,7 +111,7 @@ export async function removeAddedVolumes(
 }
 
 const savedRemark = (volume: string, snapshot: string) =>
-  `saved volume ${volume} before the undo, as snapshot ${snapshot}. See docs/guides/data.md, "Recover data from a removed volume or an undone operation"`;
+  `saved volume ${volume} before the undo, as snapshot ${snapshot}. See docs/guides/recover-files.md`;
 
 /**
  * Returns the running containers that can write to each volume. An undo waits for those that do not

@@ -75,7 +75,7 @@ export function checkClaimConflicts(
   const hint =
     names.length > 0
       ? `${namesHint} ${sharingHint}`
-      : `${routesHint} If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/snapshots.md.`;
+      : `${routesHint} If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/copy-data.md.`;
   throw new CoveyError('conflict', message, { hint });
 }
 

@@ -75,7 +75,7 @@ export function assertVolumeDrivers(input: StopFirstInput): void {
         'refused',
         `Volume ${full} cannot change to the BTRFS driver: its data is on storage that covey cannot read.`,
         {
-          hint: 'Declare the BTRFS volume under another name, mount both volumes, and copy the data. See "Change the driver of a volume" in docs/guides/data.md.',
+          hint: 'Declare the BTRFS volume under another name, mount both volumes, and copy the data. See "Change the driver of a volume" in docs/reference/volumes.md.',
         },
       );
   }

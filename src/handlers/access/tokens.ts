@@ -78,7 +78,7 @@ export function makeTokenHandler({
     const pem = authority();
     if (pem === '') {
       throw new CoveyError('refused', 'Cannot create a token: the peers have no TLS certificates.', {
-        hint: 'See docs/guides/access.md, "Issue certificates".',
+        hint: 'See docs/guides/node-certificates.md, "Issue certificates".',
       });
     }
     const { id, text, hash } = makeToken(pem);

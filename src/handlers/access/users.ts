@@ -180,7 +180,7 @@ export function setUserHandler(deps: UserDeps & { listPeers: ListPeers }): RpcHa
 async function assertNotNodeName(name: string, { members }: UserDeps): Promise<void> {
   if (!(await members()).some((member) => member.name === name)) return;
   throw new CoveyError('refused', `${name} is a node, and the certificate of a node cannot be blocked.`, {
-    hint: 'If the certificate was stolen, replace the CA. See docs/guides/access.md, "Stolen node certificate".',
+    hint: 'If the certificate was stolen, replace the CA. See docs/guides/node-certificates.md, "Stolen node certificate".',
   });
 }
 

@@ -148,6 +148,6 @@ async function inspectApp(
 
 function noCommonVolumeError({ source, target }: { source: string; target: string }): CoveyError {
   return new CoveyError('refused', `${source} has no volume that can be copied to ${target}.`, {
-    hint: 'Declare a replicated volume with the same name in both compose files, without the `nonmigrable` label in the target. See docs/guides/snapshots.md, "Copy data between apps".',
+    hint: 'Declare a replicated volume with the same name in both compose files, without the `nonmigrable` label in the target. See docs/guides/copy-data.md.',
   });
 }

@@ -124,7 +124,7 @@ export function expiredBackupIds(
     'refused',
     joinSentences([`This node cannot determine the age of the backups: ${clockProblem}`]),
     {
-      hint: 'See docs/guides/snapshots.md, "Clocks".',
+      hint: 'See docs/reference/snapshots.md, "Clocks".',
     },
   );
 }

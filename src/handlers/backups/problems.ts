@@ -75,7 +75,7 @@ export function backupProblems(
 /** A failed check is a problem at once. A failed prune only costs space, so it gets some days. */
 function upkeepProblems({ check, prune }: UpkeepState, now: number): Problem[] {
   const problems: Problem[] = [];
-  const fix = 'See docs/guides/backups.md, "Repository maintenance".';
+  const fix = 'See docs/reference/backups.md, "Repository maintenance".';
   if (check?.failed) {
     const message = `The check of the backup repository failed: ${check.failed.error}`;
     problems.push(statusProblem('backup-check-failed', { message, fix }));

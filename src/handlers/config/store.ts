@@ -136,7 +136,7 @@ export function createSettingsStore(deps: {
       const set = [...values.keys()];
       if (insecure && set.some(isSecretSetting))
         throw new CoveyError('refused', 'Secret settings cannot be shared between nodes without TLS.', {
-          hint: 'Enable TLS (see docs/guides/access.md, "Node and operator certificates"), or configure each node in /etc/covey.',
+          hint: 'Enable TLS (see docs/guides/node-certificates.md), or configure each node in /etc/covey.',
         });
       await assertAddressListsUnused(kv, removed, signal);
       const others: KvOp[] = removed.includes('baseDomain') ? [{ op: 'delete', key: BASE_DOMAIN_KEY }] : [];

@@ -62,7 +62,7 @@ export async function openDiskGrowth(
       if (found.length === 0) return okFinding('no disk is expected to be full within a week');
       return warningFinding(
         found.join('; '),
-        'Free up space, or enlarge the disk. For the volume store, use `covey cluster grow root@NODE --size SIZE`. See docs/guides/nodes.md, "Disk space".',
+        'Free up space, or enlarge the disk. For the volume store, use `covey cluster grow root@NODE --size SIZE`. See docs/guides/disk-space.md.',
       );
     },
   };

@@ -92,7 +92,7 @@ export async function openDiskSchedule(
       if (failing.length > 0)
         return warningFinding(
           failing.join('; '),
-          'The peer retries every hour. See docs/guides/nodes.md, "Disk health".',
+          'The peer retries every hour. See docs/reference/disks.md, "Scrub and balance".',
         );
       const runs = states.map(
         ({ name, succeededAt }) =>

@@ -18,7 +18,7 @@ export function checkStoreErrors(root: string, counts: BtrfsErrorCounts, damaged
   return (checksumErrors + damagedBlocks > 0 ? errorFinding : warningFinding)(
     `the volume store has errors (${found.join(', ')})`,
     'Run `dmesg | grep -i btrfs` to find the affected files, and check the disk. After the repair, ' +
-      `run \`btrfs device stats --reset ${shellQuote(root)}\`. See docs/guides/nodes.md, "Disk health".`,
+      `run \`btrfs device stats --reset ${shellQuote(root)}\`. See docs/guides/disk-health.md.`,
   );
 }
 
@@ -28,6 +28,6 @@ export function checkStoreMetadata({ size, metadataFree, unusedInDataChunks }: B
   if (metadataFree >= warningBytes) return okFinding(found);
   return (metadataFree < warningBytes / 4 ? errorFinding : warningFinding)(
     `only ${found}; without it, writes fail although data chunks have ${formatSize(unusedInDataChunks)} free`,
-    'Enlarge the volume store with `covey cluster grow root@NODE --size SIZE`. See docs/guides/nodes.md, "Disk health".',
+    'Enlarge the volume store with `covey cluster grow root@NODE --size SIZE`. See docs/guides/disk-health.md.',
   );
 }

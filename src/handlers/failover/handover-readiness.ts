@@ -19,7 +19,7 @@ const FULL_BELOW_BYTES = 32 * 1024 ** 2;
 /** The part of the slave's store that must be free before a full master hands an app over. */
 const SLAVE_FREE_PERCENT = 10;
 
-const FREE_SPACE_HINT = 'Free up space in the volume store. See docs/guides/nodes.md, "Disk space".';
+const FREE_SPACE_HINT = 'Free up space in the volume store. See docs/guides/disk-space.md.';
 
 type StoreLoad = NodeStatus['load'];
 

@@ -136,7 +136,7 @@ export function damageProblems(states: FailoverTestStates, apps: readonly NamedR
     return (state.damage ?? []).flatMap((damage) => {
       const { volume, node, detail, repair_error: error } = damage;
       if (!record.volumes.includes(volume)) return [];
-      const guide = 'See docs/guides/failover.md, "Damaged data".';
+      const guide = 'See docs/guides/test-failover.md, "If the test finds damaged data".';
       if (node === record.master)
         return statusProblem('master-damaged', {
           app,

@@ -42,7 +42,7 @@ export function replicaSource(deps: ReplicaSourceDeps, existing: NamedRecord): C
       secret: (name) => `Run \`covey secret set ${app} ${name}\`.`,
       response:
         'A real failover would probably have the same fault, unless the app needs the internet, another app or a host path to start. ' +
-        'See docs/guides/failover.md, "Test a failover".',
+        'See docs/guides/test-failover.md.',
     },
     // A failover, a move or a deploy brings an app up with these steps.
     yieldsTo: ['adopt', 'start', 'beside'],

@@ -92,7 +92,7 @@ export function createNodeSecretKeys(
         hint:
           'Start a node that has the key, ' +
           'or copy secret-keys.json from a backup to /var/lib/covey on this node. ' +
-          'See docs/guides/variables.md, "If the key is lost".',
+          'See docs/guides/encryption-key.md, "If the key is lost".',
       },
     );
   };

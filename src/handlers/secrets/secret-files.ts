@@ -356,7 +356,7 @@ function envFileLineOf(name: string, value: Buffer): Buffer {
     'invalid',
     `The secret ${name} cannot be used as an environment variable because its value is not text.`,
     {
-      hint: 'Use a file instead. See docs/guides/variables.md, "Mount a secret as a file".',
+      hint: 'Use a file instead. See docs/guides/secrets.md.',
     },
   );
 }

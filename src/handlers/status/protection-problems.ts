@@ -90,7 +90,7 @@ function blockedFailoverProblems(
       message: `${app} ${isMasterAlive ? 'would not' : 'will not'} fail over automatically from ${master} to ${slave}: ${reason}`,
       fix: isPending
         ? 'This is normal for up to a minute after a deploy or a move.'
-        : (obstacle?.fix ?? 'See docs/guides/failover.md, "Check that automatic failover is ready".'),
+        : (obstacle?.fix ?? 'See docs/reference/failover.md, "Check that automatic failover is ready".'),
     }),
   ];
 }

@@ -26,13 +26,13 @@ export function withRecoveryFixes(
     if (!excluded.includes(node)) return problem;
     const rejoin = `Start ${node} and run \`covey cluster rejoin\` on it`;
     if (SLAVE_REASONS.includes(reason))
-      return { ...problem, fix: `${rejoin}, or see docs/guides/replicas.md, "Change the slave".` };
+      return { ...problem, fix: `${rejoin}, or see docs/guides/replicas.md, "Change the replica".` };
     if (!MASTER_REASONS.includes(reason)) return problem;
     const slave = apps.find(({ name }) => name === app)?.record.slave;
     const alternative =
       slave && !excluded.includes(slave)
         ? 'make sure that it is off and run `covey cluster recover` again'
-        : 'see docs/guides/recovery.md, "Recover from a lost majority"';
+        : 'see docs/guides/lost-majority.md';
     return { ...problem, fix: `${rejoin}, or ${alternative}.` };
   });
 }

@@ -145,7 +145,7 @@ function membershipProblems(
             fix:
               node === master && slave && members.has(slave)
                 ? `Start ${node}, or make sure that it is off and fail over with \`covey failover now ${app}\`.`
-                : `Start ${node}, or see docs/guides/nodes.md, "Remove a lost node".`,
+                : `Start ${node}, or see docs/guides/remove-node.md, "Remove a lost node".`,
           }),
         ),
     );

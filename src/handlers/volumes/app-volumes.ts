@@ -56,7 +56,7 @@ export function resolveReplaceableVolumes(app: ExistingRecord, requested: readon
     'refused',
     `Cannot replace volume ${perNodeVolume} on a single node: the members of ${quorum.join(', ')} replicate its data themselves.`,
     {
-      hint: `Restore from the database's own backups. See docs/guides/multi-node-services.md, "Backups and point-in-time recovery".`,
+      hint: `Restore from the database's own backups. See docs/guides/database-cluster.md, "Backups and point-in-time recovery".`,
     },
   );
 }

@@ -86,7 +86,7 @@ export function clockProblems(nodes: readonly NodeStatus[]): Problem[] {
       node,
       volume,
       message: `${node} has stopped purging the snapshots of volume ${volume} of ${app}: ${clockDoubt}`,
-      fix: `Check the clock of ${node}. See docs/guides/snapshots.md, "Clocks".`,
+      fix: `Check the clock of ${node}. See docs/reference/snapshots.md, "Clocks".`,
     });
   });
 }
@@ -128,7 +128,7 @@ export function subvolumeNotices(nodes: readonly NodeStatus[]): Problem[] {
       message:
         `Volume ${volume} of ${app} on ${node} contains nested BTRFS subvolumes: ${paths.join(', ')}${more}. ` +
         'Every snapshot copies them file by file, and a move or restore turns them into directories.',
-      fix: 'To convert them permanently, see docs/guides/data.md, "Nested subvolumes".',
+      fix: 'To convert them permanently, see docs/reference/volumes.md, "Nested subvolumes".',
     });
   });
 }

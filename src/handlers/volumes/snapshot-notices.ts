@@ -113,7 +113,7 @@ function divergedNotices(reported: ReportedVolume): Problem[] {
       volume,
       subject: snapshot,
       message: `Snapshot ${snapshot} on ${nodes.join(' and ')} contains data of ${app} that the current master does not use.`,
-      fix: `To recover the data, see docs/guides/failover.md, "Get data out of a snapshot". ${deletionFix([snapshot])}`,
+      fix: `To recover the data, see docs/guides/recover-files.md. ${deletionFix([snapshot])}`,
     }),
   );
 }
@@ -163,7 +163,7 @@ function snapshotsSavedWith(snapshot: string, volumes: readonly ReportedVolume[]
 
 const recoveryFix = ({ app = '', master }: ReportedVolume, snapshots: readonly string[]): string =>
   master === undefined
-    ? 'To recover the data, see docs/guides/data.md, "Recover data from a removed volume or an undone operation".'
+    ? 'To recover the data, see docs/guides/recover-files.md.'
     : `To restore the data, run \`${restoreCommandOf(app, snapshots)}\`.`;
 
 const deletionFix = (snapshots: readonly string[]): string =>

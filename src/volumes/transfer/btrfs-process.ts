@@ -53,7 +53,7 @@ function checkExit(exit: CommandExit, label: string, signal: AbortSignal): void 
   const output = lastLines(exit.stderr);
   if (/no space left on device|disk quota exceeded/i.test(output)) {
     throw new CoveyError('refused', withOutput(`The volume store is full, so \`${label}\` failed.`, output), {
-      hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/nodes.md, "Disk space".',
+      hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/disk-space.md.',
     });
   }
   throw commandFailure(exit, label, output);

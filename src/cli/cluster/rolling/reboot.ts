@@ -27,7 +27,7 @@ export function rebootJob(installsUpdates: boolean): RollingJob {
     problem: ({ node, facts }) =>
       facts.hasSystemd
         ? undefined
-        : `${node.name} does not run systemd. Reboot it manually (docs/guides/upgrades.md, "Reboot a node").`,
+        : `${node.name} does not run systemd. Reboot it manually (docs/guides/reboot.md, "Reboot a node").`,
     async work({
       target: { machine, node },
       checkpoint,

@@ -83,7 +83,7 @@ export async function convertDatabase(site: ConversionSite, conversion: LocalCon
     const volume = type === 'volume' ? await site.directoryOf(source) : undefined;
     if (volume === undefined) throw new CoveyError('refused', `${source} is not a replicated volume.`);
     const fullError = new CoveyError('refused', 'The volume store is almost full.', {
-      hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".',
+      hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.',
     });
     // A full store would stop the other apps too.
     repeatCheck(createFreeSpaceCheck(volume, fullError), finished.signal).catch((thrown) =>

@@ -143,21 +143,21 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
       });
     case 'full':
       return new CoveyError('unavailable', withOutput(`The backup store ${url} is full.`, detail), {
-        hint: 'Enlarge the store, or shorten the retention, which deletes older backups: see docs/guides/backups.md, "A full store".',
+        hint: 'Enlarge the store, or shorten the retention, which deletes older backups: see docs/guides/backup-store.md, "A full store".',
       });
     case 'local-full':
       return new CoveyError(
         'unavailable',
         withOutput(`This node has no space for restic's temporary files.`, detail),
         {
-          hint: 'Free space in the volume store: see docs/guides/nodes.md, "Disk space".',
+          hint: 'Free space in the volume store: see docs/guides/disk-space.md.',
         },
       );
     case 'untrusted':
       return new CoveyError(
         'denied',
         withOutput(`The TLS certificate of the backup store ${url} is not trusted.`, detail),
-        { hint: 'For a private CA, set `RESTIC_CACERT`: see docs/guides/backups.md, "A private CA".' },
+        { hint: 'For a private CA, set `RESTIC_CACERT`: see docs/reference/backups.md, "A private CA".' },
       );
     case 'unknown-host-key':
       return new CoveyError(

@@ -366,7 +366,7 @@ export function createRestic({
         if (kind !== 'full' && kind !== 'local-full') throw thrown;
         throw new CoveyError('refused', `There is not enough free space in ${into} to restore the backup.`, {
           cause: thrown,
-          hint: 'Free space in the volume store (docs/guides/nodes.md, "Disk space"), or choose another node.',
+          hint: 'Free space in the volume store (docs/guides/disk-space.md), or choose another node.',
         });
       });
     },

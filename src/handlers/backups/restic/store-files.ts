@@ -124,7 +124,7 @@ export function createRepositoryFiles({ workDir, ssh }: ResticProcessDeps): Repo
           `Cannot reserve space for pruning in the backup store ${repository.url}: ${asCoveyError(thrown).message}`,
           {
             cause: thrown,
-            hint: 'The store may be full: see docs/guides/backups.md, "A full store".',
+            hint: 'The store may be full: see docs/guides/backup-store.md, "A full store".',
           },
         );
       }

@@ -41,7 +41,7 @@ export function backupSource(deps: BackupSourceDeps, { app, id }: { app: string;
       variables: `Run \`covey backup create ${app}\`, and check its warnings.`,
       secret: (name) => `Run \`covey secret set ${app} ${name}\`, then \`covey backup create ${app}\`.`,
       response:
-        'Restore the backup into another volume to inspect its data. See docs/guides/backups.md, "Restore from a backup".',
+        'Restore the backup into another volume to inspect its data. See docs/guides/restore-backup.md.',
     },
     async load({ directory, memory, assertFreeSpace }, signal) {
       const { repository } = await backupStore.open(signal);

@@ -14,7 +14,7 @@ export const CA_SETTING_KEYS: readonly string[] = ['acme.caRoot', 'login.ca'];
 /** The message never quotes the value, which may be a secret. */
 export const invalidSettingError = (key: string, expected: string): CoveyError =>
   new CoveyError('invalid', `The value of \`${key}\` is invalid: expected ${expected}.`, {
-    hint: 'Correct the value. See docs/guides/nodes.md, "Cluster settings".',
+    hint: 'Correct the value. See docs/reference/cluster-settings.md, "Keys".',
   });
 
 const EXPECTED_DIRECTORY = 'an http:// or https:// URL without credentials or a query';
@@ -37,7 +37,7 @@ function parseWith<T>(schema: z.ZodType<T>, key: string, value: unknown): T {
   if (error === undefined) return data;
   const expected = error.issues.map(({ code, message, path: [field] }) => {
     if (code === 'unrecognized_keys')
-      return 'only the fields that "Add a webhook" in docs/guides/monitoring.md lists';
+      return 'only the fields that "Receivers" in docs/reference/events.md lists';
     return typeof field === 'string' ? `${message} in \`${field}\`` : message;
   });
   throw invalidSettingError(key, [...new Set(expected)].join(', and '));

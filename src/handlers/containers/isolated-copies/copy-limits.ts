@@ -39,7 +39,7 @@ export async function assertSpaceForCopy(
     'refused',
     `${node} does not have enough space for a ${term}${needed > 0 ? ` of ${formatSize(needed)}` : ''}: ` +
       `${free} are free, and 10% of the disk is reserved for apps.`,
-    { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".' },
+    { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
   );
 }
 

@@ -3,7 +3,7 @@ import { DAY_MS } from '../../../lib/durations.ts';
 
 const KIB = 1024;
 
-/** The limits of saved logs. "Logs" in docs/guides/operate.md and `covey logs --help` state them. */
+/** The limits of saved logs. docs/reference/containers.md and `covey logs --help` state them. */
 export const SAVED_LOG_LIMITS = {
   lineCharacters: 16 * KIB,
   containerLines: 1_000,

@@ -45,7 +45,7 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
   if (source === undefined) {
     const hint =
       'Remove `insecure` and `tls.enabled` from /etc/covey/covey.yml. ' +
-      'See docs/guides/access.md, "Issue certificates".';
+      'See docs/guides/node-certificates.md, "Issue certificates".';
     const finding = warningFinding(
       "TLS is disabled: anyone who can reach the peer's port controls the peer",
       hint,
@@ -65,7 +65,7 @@ function reissueHint({ node, address }: CertificateSource): string {
   const san = address === undefined ? '' : ` --san ${shellQuote(address)}`;
   return (
     'Renew the certificates of all nodes with `covey cluster ca renew`, as shown in ' +
-    'docs/guides/access.md, "Renew certificates". To reissue only this one, ' +
+    'docs/guides/node-certificates.md, "Renew certificates". To reissue only this one, ' +
     `run \`covey cluster ca issue ${node} --dir DIR --out OUT${san} --force\` on the machine that has ca.key, ` +
     'and copy OUT to /etc/covey/tls.'
   );

@@ -48,7 +48,7 @@ export function checkConsulLeader(leader: string | undefined): Finding {
   return errorFinding(
     'Consul has no leader, so nothing can be deployed or changed',
     'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +
-      'If they are permanently lost, run `covey cluster recover`. See docs/guides/recovery.md.',
+      'If they are permanently lost, run `covey cluster recover`. See docs/guides/lost-majority.md.',
   );
 }
 
@@ -77,7 +77,7 @@ export function checkConsulMembers(members: readonly Pick<Member, 'name' | 'stat
     `not alive: ${failed.join(', ')}`,
     'Start the node, or run `docker start covey-consul` on it. If it is permanently lost, ' +
       `run \`covey node remove ${failed[0]}\`, or \`covey cluster recover\` if Consul has no majority. ` +
-      `See docs/guides/nodes.md, "Remove a node".`,
+      `See docs/guides/remove-node.md.`,
   );
 }
 
@@ -87,12 +87,11 @@ export function checkConsulServers(members: readonly Pick<Member, 'state' | 'ser
   if (count > MAX_VOTERS)
     return warningFinding(
       `${count} Consul servers, which covey has not yet reduced to ${MAX_VOTERS}`,
-      'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/guides/nodes.md, "Consul voters".',
+      'covey changes one voter at a time. If this lasts, check that all nodes are up and upgraded. See docs/reference/nodes.md, "Consul voters".',
     );
   if (count === 0)
     return errorFinding('no member is a Consul server', 'Run `docker start covey-consul` on each node.');
-  const hint =
-    'For automatic failover, add a third node. See docs/guides/nodes.md, "Two servers and a witness".';
+  const hint = 'For automatic failover, add a third node. See docs/guides/witness.md.';
   if (count === 1 && members.filter(({ state }) => state !== 'left').length === 1)
     return okFinding('1 server, which is the only node');
   if (count === 1)
@@ -116,6 +115,6 @@ export function checkConsulAccess({ server, api }: ConsulExposure, insecure = fa
   return warningFinding(
     `${open.join(' and ')} can change all records`,
     'Run `covey cluster secure root@NODE`, with one argument for each node, on a machine with SSH access to them. ' +
-      'See docs/guides/access.md, "Close an open cluster".',
+      'See docs/guides/secure-consul.md, "Close an open cluster".',
   );
 }

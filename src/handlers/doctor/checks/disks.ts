@@ -69,7 +69,7 @@ export function checkVolumeStore(
 
 export function checkStoreSpace(disk: { size: number; free: number }, isWitness = false): Finding {
   const hint =
-    'Enlarge the volume store with `covey cluster grow root@NODE --size SIZE`, or delete old snapshots. See docs/guides/nodes.md, "Disk space". ' +
+    'Enlarge the volume store with `covey cluster grow root@NODE --size SIZE`, or delete old snapshots. See docs/guides/disk-space.md. ' +
     'Snapshots still contain deleted files, and `covey snapshot list APP --space` shows their size. ' +
     'Keep the newest snapshot of each volume and every snapshot with "@+" in its name: ' +
     'they may be the only copy.';
@@ -97,7 +97,7 @@ export function checkBackingFile(file: BackingFile | undefined): Finding {
   return warningFinding(
     `${path} is sparse (${formatSize(allocated)} of ${formatSize(size)} allocated): all volumes turn read-only if the host's disk fills up`,
     `Make sure that the host's disk has ${formatSize(size - allocated)} free, ` +
-      "then run `node/install.sh --storage-only` in covey's directory. See docs/guides/nodes.md.",
+      "then run `node/install.sh --storage-only` in covey's directory. See docs/guides/disk-health.md.",
   );
 }
 
@@ -157,7 +157,7 @@ export interface HostDisk {
 const HOST_DISK_HINT =
   'Check the usage with `df -h` and `docker system df`. ' +
   'Run `docker builder prune` to delete the build cache. If this disk fills up, ' +
-  'a volume store in a sparse file on it turns read-only. See docs/guides/nodes.md, "Disk space".';
+  'a volume store in a sparse file on it turns read-only. See docs/guides/disk-space.md.';
 
 /**
  * Checks the disks that store releases, images, the peer's own files and, by default, the volume

@@ -1,7 +1,7 @@
 import { CoveyError } from '../../../lib/errors.ts';
 
 /**
- * The kinds of cluster events and their descriptions. "Add a webhook" in docs/guides/monitoring.md has the same list.
+ * The kinds of cluster events and their descriptions. "Event kinds" in docs/reference/events.md has the same list.
  */
 export const CLUSTER_EVENT_KINDS = {
   'node.joined': 'A node joined the cluster',

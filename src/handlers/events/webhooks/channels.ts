@@ -62,7 +62,7 @@ async function readSettingFile(file: string): Promise<string> {
       `Cannot read a file of the \`webhooks\` settings: ${(cause as Error).message}`,
       {
         cause,
-        hint: 'Create the file, or correct `webhooks` in the settings. See docs/guides/monitoring.md, "Add a webhook".',
+        hint: 'Create the file, or correct `webhooks` in the settings. See docs/reference/events.md, "Receivers".',
       },
     );
   }

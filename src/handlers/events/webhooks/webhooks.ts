@@ -95,7 +95,7 @@ export function createWebhooks(
       if (hooks.get().length > 0)
         return await Promise.all(hooks.get().map((hook) => testWebhook(hook, node, signal)));
       const hint =
-        'Add a receiver with `covey cluster config set webhooks.NAME`. See docs/guides/monitoring.md, "Add a webhook".';
+        'Add a receiver with `covey cluster config set webhooks.NAME`. See docs/guides/notifications.md, "Add a webhook".';
       return [{ node, error: `${node} has no webhooks or email settings.`, hint }];
     },
     operation: ({ app, kind, requestId: id, by, phase, durationMs: elapsedMs = 0, error }) => {

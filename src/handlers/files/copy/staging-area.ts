@@ -87,7 +87,7 @@ export function diskFullError(disk: string, freeBytes: number): CoveyError {
   return new CoveyError(
     'refused',
     `The copy does not fit on ${disk}, which has ${formatSize(freeBytes)} of space available. No file was changed.`,
-    { hint: 'Free up disk space, or copy fewer files. See docs/guides/nodes.md, "Disk space".' },
+    { hint: 'Free up disk space, or copy fewer files. See docs/guides/disk-space.md.' },
   );
 }
 

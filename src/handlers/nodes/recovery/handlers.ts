@@ -223,7 +223,7 @@ function withoutMaster({ name, record }: RecordedApp, survivors: readonly string
   const lost = `Stays down, because its master ${master} is lost and it has no surviving replica.`;
   const restore =
     snapshottedVolumes(record).length > 0
-      ? 'restore it from a backup (docs/guides/backups.md, "Restore from a backup")'
+      ? 'restore it from a backup (docs/guides/restore-backup.md)'
       : 'deploy it again';
   return {
     state: 'no-replica',

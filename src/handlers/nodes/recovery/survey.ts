@@ -85,7 +85,7 @@ export function chooseRecoveryVoters(node: string, survivors: readonly Survivor[
   });
   if (voters.length === 0)
     throw new CoveyError('refused', `None of ${joinNodeNames(survivors)} has a copy of Consul's data.`, {
-      hint: 'Start one of the voters. If all are lost, see docs/guides/recovery.md, "On all nodes".',
+      hint: 'Start one of the voters. If all are lost, see docs/guides/recovery.md.',
     });
   const withLog = survivors.filter(({ name }) => includesNode(voters, name));
   const shareKeys = new Set(withLog.map(({ recovery }) => recovery?.id)).size === 1;

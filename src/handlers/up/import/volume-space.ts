@@ -5,7 +5,7 @@ import { diskUsageOf } from '../../tenants/index.ts';
 
 export const storeFullError = (volume: string): CoveyError =>
   new CoveyError('refused', `Cannot copy the data into volume ${volume}: the volume store is full.`, {
-    hint: 'Free up space in the volume store or enlarge it, and run the command again to resume. See docs/guides/nodes.md, "Disk space".',
+    hint: 'Free up space in the volume store or enlarge it, and run the command again to resume. See docs/guides/disk-space.md.',
   });
 
 /**

@@ -121,7 +121,7 @@ async function isFileWithoutLinks(file: Buffer): Promise<boolean> {
 async function receiveFiles(link: TransferLink, volume: string, clone: string): Promise<void> {
   const options = [...RSYNC_RECEIVER_OPTIONS, '--devices', '--sparse', '--modify-window=-1'];
   const full = new CoveyError('refused', `Cannot receive volume ${volume}: the volume store is full.`, {
-    hint: 'Free up space in the volume store, or enlarge it. See docs/guides/nodes.md, "Disk space".',
+    hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.',
   });
   const stop = new AbortController();
   const checking = repeatCheck(createFreeSpaceCheck(clone, full), stop.signal).catch((thrown: unknown) =>

@@ -140,7 +140,7 @@ describe('the status', () => {
       'there are only two Consul servers',
       { nodes: ready.nodes?.slice(0, 2) ?? [] },
       'Automatic failover is not possible with 2 Consul servers: losing one leaves no majority. Add a witness. See ' +
-        'docs/guides/failover.md, "Two nodes and a witness".',
+        'docs/guides/witness.md.',
     ],
     [
       'the master has failed but its peer was stopped deliberately',

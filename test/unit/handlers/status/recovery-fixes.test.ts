@@ -5,9 +5,9 @@ import { withRecoveryFixes } from '../../../../src/handlers/status/recovery-fixe
 
 it.each([
   ['master-down', 'n1', 'n2', /cluster rejoin.*`covey cluster recover` again/],
-  ['master-not-member', 'n1', null, /cluster rejoin.*recovery\.md/],
-  ['master-not-member', 'n1', 'n3', /cluster rejoin.*recovery\.md/],
-  ['slave-not-member', 'n3', 'n3', /cluster rejoin.*Change the slave/],
+  ['master-not-member', 'n1', null, /cluster rejoin.*lost-majority\.md/],
+  ['master-not-member', 'n1', 'n3', /cluster rejoin.*lost-majority\.md/],
+  ['slave-not-member', 'n3', 'n3', /cluster rejoin.*Change the replica/],
   ['master-down', 'n4', 'n2', /^Unchanged\.$/],
   ['node-cordoned', 'n1', 'n2', /^Unchanged\.$/],
 ] as const)(

@@ -4,7 +4,7 @@ import type { Credentials } from '../../credentials.ts';
 import { runHook } from '../../hook.ts';
 import type { DnsProvider, RecordSet, RecordSetId } from './provider.ts';
 
-/** Runs an operator's program. docs/guides/dns.md specifies its arguments and output. */
+/** Runs an operator's program. docs/reference/dns.md specifies its arguments and output. */
 export function createHookProvider(zone: string, hook: string, credentials: Credentials): DnsProvider {
   async function list({ name, type }: RecordSetId, signal: AbortSignal): Promise<RecordSet> {
     const output = await runHook(hook, ['list', zone, name, type], credentials, signal);

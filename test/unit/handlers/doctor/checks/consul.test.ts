@@ -67,7 +67,7 @@ describe('the Consul checks', () => {
     const members = Array.from({ length: 6 }, () => ({ state: 'alive', server: true }) as const);
     expect(checkConsulServers(members)).toMatchObject({
       state: 'warning',
-      hint: expect.stringContaining('docs/guides/nodes.md'),
+      hint: expect.stringContaining('docs/reference/nodes.md'),
     });
   });
 
@@ -84,10 +84,7 @@ describe('the Consul checks', () => {
     expect(checkConsulServers([...members, ...others])).toMatchObject({
       state,
       found: expect.stringContaining(found),
-      hint:
-        state === 'warning'
-          ? expect.stringContaining('docs/guides/nodes.md, "Two servers and a witness"')
-          : expect.any(String),
+      hint: state === 'warning' ? expect.stringContaining('docs/guides/witness.md') : expect.any(String),
     });
   });
 });
