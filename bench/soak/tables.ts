@@ -106,7 +106,7 @@ export function idleVolumesTable(before: SoakSample, after: SoakSample): string 
     ];
   };
   return markdown(
-    ['Idle volumes', 'Master', 'Slave', 'Control', 'Target', 'Result'],
+    ['Idle volumes', 'Master', 'Replica', 'Control', 'Target', 'Result'],
     [
       row('New snapshots', 'snapshots', 0),
       row('Writes to the volume store', 'storeWrites', 0),

@@ -24,7 +24,7 @@ Results go to standard output. An error goes to standard error as \`covey: MESSA
 already committed.
 
 An operation prints its name, the services that it changes and why, its warnings and its result. It prints the app's
-URLs as soon as the nodes serve them, even if the images are still being copied to the slave:
+URLs as soon as the nodes serve them, even if the images are still being copied to the replica:
 
 \`\`\`
 [  2.0s] node1  pull and build the images  running

@@ -61,7 +61,7 @@ export const configSchema = settingsGroup({
   witness: flagSetting().default(false),
   /**
    * Name of the group of nodes that can fail together, such as a rack or a data center. covey places
-   * an app's master and slave in different zones if possible.
+   * an app's master and replica in different zones if possible.
    */
   zone: nameSetting().optional(),
   listen: settingsGroup({
@@ -251,8 +251,8 @@ export const configSchema = settingsGroup({
   }).prefault({}),
   replicas: settingsGroup({
     /**
-     * How long the slave of one of this node's apps must be down before covey creates a new replica
-     * on another node. With `off`, only an app without a slave gets a new replica.
+     * How long the replica of one of this node's apps must be down before covey creates a new replica
+     * on another node. With `off`, only an app without a replica gets a new replica.
      */
     rebuildAfter: durationOrOffSetting().prefault('45s'),
     /** Number of replicas that the cluster rebuilds at a time. Use the same value on all nodes. */
