@@ -44,7 +44,7 @@ beforeEach(async () => {
     },
     deps.peer,
   );
-  deps.memory = { nodes: () => [] } as unknown as typeof deps.memory;
+  deps.memory = { ...deps.memory, nodes: () => [] } as unknown as typeof deps.memory;
   const record = {
     ...cluster.record(),
     ct: { web: 'web' },
