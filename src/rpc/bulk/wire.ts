@@ -9,6 +9,10 @@ import { CoveyError } from '../../lib/errors.ts';
 // 4. Each message follows with a length of 4 bytes (big-endian), and then `END_OF_MESSAGES`.
 //
 // If the stream closes before step 3, both sides use gRPC for the messages.
+//
+// This second framing exists because of latency. A gRPC client has a fixed window (../flow-control.ts).
+// With a round trip of 20 ms, a download through gRPC takes 12 times as long as rsync, and one on a bulk
+// stream half as long. Without latency, gRPC would be fast enough. See docs/design/benchmarks.md, "File copies".
 
 export const BULK_PROTOCOL = 'covey-call/1';
 export const TICKET_HEADER = 'covey-ticket';
