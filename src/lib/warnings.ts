@@ -140,6 +140,7 @@ export const WARNING_REASONS = {
     'protection-bypassed',
     'protection-without-tls',
     'protection-scope',
+    'protection-replaced',
     'address-list-missing',
     'maintenance-stays-on',
     'drill-load',

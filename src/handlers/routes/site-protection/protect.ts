@@ -23,6 +23,7 @@ import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { assertAddressListsUsable, assertAddressRulesSupported } from './address-rules.ts';
 import { assertProtectablePort, withPortRule } from './port-rules.ts';
 import { requestedProtectionRule, withProtectionRule } from './protection-rules.ts';
+import { replacedRuleWarnings } from './replaced-rules.ts';
 import { protectionWarnings } from './warnings.ts';
 
 /** Handles `Protect`. It commits a record that differs only in `protection` or `port_protection`. */
@@ -52,6 +53,7 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
           const steps = createPlanBuilder(deps.node);
           steps.commit(`${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`);
           const warnings = [
+            ...replacedRuleWarnings(existing.record, record),
             ...protectionWarnings(record),
             ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
           ];

@@ -133,3 +133,34 @@ test('addresses are refused while a node has version 0.4.0', async () => {
     'by address needs a newer version of covey on n1',
   );
 });
+
+const withPassword = { access: 'password', password: PASSWORD };
+const onlyOffice = { access: 'addresses', from: ['office'] };
+
+test.each<[string, Partial<ProtectRequest>, Partial<ProtectRequest>, string[]]>([
+  ['a password by addresses', withPassword, onlyOffice, ['Its password no longer works.']],
+  ['the sign-in by addresses', {}, onlyOffice, ['Users can no longer sign in.']],
+  [
+    'addresses by a password',
+    onlyOffice,
+    withPassword,
+    ['It no longer lists office. Clients can now sign in from any address.'],
+  ],
+  [
+    "a port's addresses",
+    { ...onlyOffice, site: '5432' },
+    { ...onlyOffice, site: '5432', from: ['192.0.2.7'] },
+    ['It no longer lists office.'],
+  ],
+  ['a password by another', withPassword, withPassword, []],
+  ['addresses by more', onlyOffice, { ...onlyOffice, from: ['office', '192.0.2.7'] }, []],
+  ["nothing, with another site's rule", { ...onlyOffice, site: 'b.com' }, withPassword, []],
+])('the plan reports what is lost if a rule replaces %s', async (_, first, second, effects) => {
+  const { protect } = createCluster();
+  await protect(first);
+  const messages = await protect({ ...second, planOnly: true });
+  const warnings = messages.flatMap(({ plan }) => plan?.warnings ?? []);
+  expect(warnings.filter((text) => text.includes('replaces the previous'))).toEqual(
+    effects.map((effect) => expect.stringContaining(effect)),
+  );
+});
