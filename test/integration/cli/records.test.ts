@@ -32,8 +32,8 @@ test('lists the conflicts, and exits with 1 only if there are any', async () => 
   const { stdout, exitCode } = await run();
   expect([exitCode, ...stdout.split('\n')]).toEqual([
     1,
-    'APP   COUNTS                                              IN CONSUL',
-    'blog  node2                                               no record',
+    'APP   COUNTS                                                IN CONSUL',
+    'blog  node2                                                 no record',
     'shop  node2, replica node1, aaaaaaaa, 2026-03-02T10:00:00Z  node1, aaaaaaaa',
   ]);
   expect(JSON.parse((await run('--json')).stdout).records).toMatchObject(conflicts);

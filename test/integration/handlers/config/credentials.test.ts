@@ -29,7 +29,13 @@ test("git uses the cluster's key and known hosts, unless the node has its own ke
   );
   const commit = (await runCommand('git', ['rev-parse', 'HEAD'], { cwd })).stdout.trim();
   const [one, two] = [await startPeer(1), await startPeer(2)];
-  const { git } = releasesFeature(two.core, { files: {} } as never, { tenants: {} } as never, {} as never);
+  const { git } = releasesFeature(
+    two.core,
+    { files: {} } as never,
+    { tenants: {} } as never,
+    {} as never,
+    {} as never,
+  );
   const resolve = async () =>
     JSON.stringify(await git.resolve(`ssh://root@127.0.0.1:${sshd.port}${cwd}`, 'main'));
   const key = { 'git.key': await readFile(sshd.key, 'utf8') };
