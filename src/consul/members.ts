@@ -41,7 +41,7 @@ export interface ConsulMembers {
   /**
    * All members, the failed and the left included, by name. An agent that restarts never learns of
    * a node that is already dead, so a Raft server that gossip does not list is added as `failed`.
-   * Its name is its address if the catalog cannot be read.
+   * If the catalog cannot be read, it has its stored name, or else its address as the name.
    */
   list(signal?: AbortSignal): Promise<Member[]>;
   self(signal?: AbortSignal): Promise<Member>;
@@ -96,7 +96,13 @@ type GossipMember = z.infer<typeof memberSchema>;
 const membersSchema = z.array(memberSchema);
 const selfSchema = z.object({ Member: memberSchema });
 
-export function createConsulMembers(consul: ConsulClient): ConsulMembers {
+/** Returns the nodes that this node has stored on its disk. */
+export type StoredNodes = () => readonly Pick<Member, 'name' | 'address'>[];
+
+export function createConsulMembers(
+  consul: ConsulClient,
+  storedNodes: StoredNodes = () => [],
+): ConsulMembers {
   const { agent } = consul.raw;
 
   /** Server names by Raft address. They are retained for the times without a leader. */
@@ -133,7 +139,8 @@ export function createConsulMembers(consul: ConsulClient): ConsulMembers {
       for (const [address, name] of await raftServerNames(consul, signal)) names.set(address, name);
     const forgotten = missing.map((raft): [string, Member] => {
       const address = hostOfRaftAddress(raft);
-      return [raft, { name: names.get(raft) ?? address, address, state: 'failed', server: true }];
+      const name = names.get(raft) ?? storedNodes().find((node) => node.address === address)?.name;
+      return [raft, { name: name ?? address, address, state: 'failed', server: true }];
     });
     // After a node changes its address, Raft briefly lists it under the old one.
     return forgotten.filter(([, { name }]) => !listed.some(({ Name }) => Name === name));

@@ -3,14 +3,14 @@ import { claimSessionName } from '../consul/claims.ts';
 import { type ConsulClient, createConsulClient } from '../consul/client.ts';
 import { createKv } from '../consul/kv.ts';
 import { createLocks, lockSessionName } from '../consul/lock.ts';
-import { createConsulMembers } from '../consul/members.ts';
+import { createConsulMembers, type StoredNodes } from '../consul/members.ts';
 import { createServiceRegistry } from '../consul/registration.ts';
 import { destroySessions } from '../consul/session.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
 /** Creates the peer's Consul adapters, which share one client. */
-export function createNodeConsul({ consul }: Pick<Config, 'consul'>) {
+export function createNodeConsul({ consul }: Pick<Config, 'consul'>, storedNodes: StoredNodes) {
   const client = createConsulClient(consul);
   return {
     client,
@@ -21,7 +21,7 @@ export function createNodeConsul({ consul }: Pick<Config, 'consul'>) {
      */
     urgentKv: createKv({ ...client, call: (run, options) => client.call(run, { ...options, urgent: true }) }),
     locks: createLocks(client),
-    members: createConsulMembers(client),
+    members: createConsulMembers(client, storedNodes),
     registration: createServiceRegistry(client),
   };
 }

@@ -70,14 +70,15 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
   const { port } = config.listen;
   const tls = config.tls.enabled ? await openLiveTls({ paths: tlsPathsOf(config), node, logger }) : undefined;
   const counters = createMetrics(version);
-  const consul = createNodeConsul(config);
+  // The lease starts before the stored nodes are read, and before gossip.
+  const started: { recovery?: NodeRecovery; gossip?: NodeGossip } = {};
+  const storedNodes = () => started.recovery?.nodes() ?? [];
+  const consul = createNodeConsul(config, storedNodes);
   const { members, locks } = consul;
   const docker = createDockerEngine({ socket: config.docker.socket });
   const channels = createPeerChannels({ tls });
-  // The lease starts before the stored nodes are read, and before gossip.
-  const started: { recovery?: NodeRecovery; gossip?: NodeGossip } = {};
   const storedNodesRead = Promise.withResolvers<void>();
-  const knownNodes = () => [...(started.gossip?.members() ?? []), ...(started.recovery?.nodes() ?? [])];
+  const knownNodes = () => [...(started.gossip?.members() ?? []), ...storedNodes()];
   const connect = ({ name, address }: { name: string; address: string }) =>
     channels.to({ name, address, port });
   const lease = await startLease({

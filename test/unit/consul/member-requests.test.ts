@@ -48,3 +48,21 @@ it.each([
   member.Addr = '192.0.2.9';
   expect(await addressOf('n1')).toBe('192.0.2.9');
 });
+
+it('a server that an agent without a leader has forgotten keeps its stored name', async () => {
+  const own = { Name: 'n1', Addr: '127.0.0.1', Status: ALIVE, Tags: { role: 'consul', port: '8300' } };
+  const raw = {
+    agent: { members: () => ({ body: [own] }) },
+    status: {
+      leader: () => ({ body: '' }),
+      peers: () => ({ body: ['127.0.0.1:8300', '127.0.0.2:8300', '127.0.0.3:8300'] }),
+    },
+  };
+  const client = { raw, call: (run: () => unknown) => run() } as unknown as ConsulClient;
+  const members = createConsulMembers(client, () => [{ name: 'n2', address: '127.0.0.2' }]);
+  expect(await members.list()).toMatchObject([
+    { name: '127.0.0.3', state: 'failed' },
+    { name: 'n1', state: 'alive' },
+    { name: 'n2', address: '127.0.0.2', state: 'failed' },
+  ]);
+});

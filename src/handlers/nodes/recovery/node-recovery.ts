@@ -73,7 +73,7 @@ export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeReco
 
   // Without a leader, an agent with ACLs may reject the query. The stored list covers that case.
   const members: NodeRecovery['members'] = (signal) =>
-    createConsulMembers(consul)
+    createConsulMembers(consul, list.nodes)
       .list(AbortSignal.any([signal, AbortSignal.timeout(QUERY_TIMEOUT_MS)]))
       .catch(() => []);
 
@@ -188,11 +188,7 @@ async function openStoredNodeList(
   const isNew = () => file.value().length === 0;
 
   async function set(nodes: readonly NodeAddress[]): Promise<void> {
-    const storedName = (address: string) => file.value().find((each) => each.address === address)?.name;
-    const next = nodes.map(({ name, address }) => ({
-      name: name === address ? (storedName(address) ?? name) : name,
-      address,
-    }));
+    const next = nodes.map(({ name, address }) => ({ name, address }));
     if (JSON.stringify(next) !== JSON.stringify(file.value())) await logFailedWrite(logger, file.set(next));
   }
 
