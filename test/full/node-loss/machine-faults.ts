@@ -165,7 +165,8 @@ export async function repairMachine(node: string): Promise<void> {
   await lab.heal(node);
   await shell(
     node,
-    `rm -rf ${ENGINE_OFF} ${PEER_CRASHES} /var/lib/covey/faults
+    `[ ! -e ${ENGINE_OFF} ] || covey-lifecycle docker-init
+rm -rf ${ENGINE_OFF} ${PEER_CRASHES} /var/lib/covey/faults
 ${RESUME}
 ${RESUME_STORE}
 rm -rf ${STORE_FILLER}

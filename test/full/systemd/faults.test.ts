@@ -94,6 +94,23 @@ it('the watchdog freezes an app whose Docker has crashed, and its slave takes ov
   await expectHealthy();
 });
 
+it('Docker does not wait for the volume driver after it was killed together with the peer', async () => {
+  await untilFailoverIsReady();
+  const { master } = await placement();
+  const since = await shell(master, 'date +@%s');
+  await shell(
+    master,
+    `peer=$(docker inspect --format '{{.State.Pid}}' covey-peer)
+docker=$(systemctl show docker --value --property MainPID)
+kill -KILL "$docker" "$peer"
+until docker version > /dev/null 2>&1; do sleep 0.5; done`,
+  );
+  await expectHealthy();
+  const log = await shell(master, `journalctl --unit docker --since ${since}`);
+  expect(log).toContain('Daemon has completed initialization');
+  expect(log.split('Daemon has completed initialization')[0]).not.toContain('Unable to connect to plugin');
+});
+
 /** Restarts the agent of Consul's leader until the server wins an election. */
 async function electLeader(server: string): Promise<void> {
   const script = `docker exec covey-consul consul info | grep -q 'leader = true' || exit 0`;
