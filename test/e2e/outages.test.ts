@@ -112,6 +112,9 @@ it('each app runs its own image after a restart, and `docker compose up` replace
 
 describe('without a Consul majority', () => {
   beforeAll(async () => {
+    // With a Raft snapshot, which every older cluster has, an agent that boots without a leader knows
+    // its tokens. It then lists itself as the only member.
+    await must('node1', 'sh', '-ec', 'consul snapshot save -stale /tmp/outages.snap; rm /tmp/outages.snap');
     for (const node of ['node2', 'node3']) await must(node, 'docker', 'kill', 'covey-consul');
   });
   afterAll(restoreLab);
@@ -139,8 +142,11 @@ describe('without a Consul majority', () => {
 
   it('the node that has booted lists the apps, and the lost servers to start', async () => {
     for (const node of ['node2', 'node3']) await must(node, 'docker', 'kill', 'covey-peer');
+    expect(await must('node1', 'consul', 'members')).not.toContain('node2');
     const problem = /Consul has no majority: 1 of 3 servers up, 2 needed\..*\n +Start node2, node3\./;
-    expect(await untilPrinted(['status'], problem)).toContain(shortName(one));
+    const status = await untilPrinted(['status'], problem);
+    expect(status).toContain(shortName(one));
+    expect(status).not.toContain('no longer a member');
   });
 });
 
