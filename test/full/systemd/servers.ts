@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, expect } from 'vitest';
+import { afterAll, beforeAll, expect, vi } from 'vitest';
 import { type DnsServer, startDnsServer } from '../../../lab/dns-server.ts';
 import { inspect } from '../../../lab/docker.ts';
 import { build } from '../../../lab/host/build.ts';
@@ -131,8 +131,9 @@ export const placement = async () => {
   return { master, slave };
 };
 
+/** Also works in hooks, unlike `expect.poll`. */
 export const expectHealthy = () =>
-  expect.poll(async () => (await query('status')).problems, WAIT).toEqual([]);
+  vi.waitFor(async () => expect((await query('status')).problems).toEqual([]), WAIT);
 
 export const untilFailoverIsReady = () =>
   expect.poll(async () => (await query('status')).risks, WAIT).toMatchObject([{ failover: 'automatic' }]);
