@@ -214,6 +214,7 @@ async function inspectAll(
     .toSorted((a, b) => rank(a) - rank(b))
     .map((candidate, index, all) => ({
       ...candidate,
+      warnings: [...candidate.warnings, ...(action === 'upgrade' ? [proxyRestartWarning(candidate)] : [])],
       problems: [
         ...candidate.problems,
         ...(index === 0 ? versionProblems : []),
@@ -223,6 +224,10 @@ async function inspectAll(
       ],
     }));
 }
+
+const proxyRestartWarning = ({ name }: Candidate): string =>
+  'If this version changes HAProxy or Caddy, the upgrade cuts off open WebSockets and slow responses. ' +
+  `To move the node's apps away first, run \`covey node drain ${name}\`.`;
 
 /** An upgrade is not checked, because Docker's build cache may have the images that seem to be missing. */
 function checkPullLimit(

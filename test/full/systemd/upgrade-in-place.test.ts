@@ -33,7 +33,7 @@ it('`cluster upgrade HOST` on each node in turn fails no request and restarts no
 
   for (const server of SERVERS)
     await underLoad(async () => {
-      await must([...UPGRADE, `root@${server}`]);
+      expect(await must([...UPGRADE, `root@${server}`])).toContain('cuts off open WebSockets');
       await expectHealthy();
       await untilFailoverIsReady();
     });
