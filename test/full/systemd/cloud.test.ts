@@ -24,6 +24,7 @@ import {
   manageDns,
   must,
   placement,
+  pointDnsAt,
   query,
   SERVERS,
   shell,
@@ -156,13 +157,19 @@ it("the app's network has the host's MTU", async () => {
 });
 
 it('HTTPS works within a minute after DNS has the public addresses', async () => {
-  await manageDns();
-  expect(await dns.query(HOST)).toEqual(Object.values(addresses).sort());
+  // If covey had the zone, it would use a DNS challenge, and the CA would not connect through the NAT.
+  await pointDnsAt(SERVERS);
   const publishedAt = Date.now();
   await expect.poll(() => visit('server3'), { ...WAIT, timeout: 60_000 }).toMatchObject({ status: 200 });
   console.error(`HTTPS worked after ${Date.now() - publishedAt} ms.`);
   for (const server of SERVERS) expect(await visit(server)).toMatchObject({ status: 200 });
   await expectHealthy();
+});
+
+it('covey adopts the DNS records, and publishes the public addresses', async () => {
+  await pointDnsAt(['server1']);
+  await manageDns({}, ['--adopt']);
+  expect(await dns.query(HOST)).toEqual(Object.values(addresses).sort());
 });
 
 it("`domain check` passes, and names a port that the cloud's firewall closes", async () => {

@@ -151,8 +151,8 @@ export const bootIds = () =>
   Promise.all(SERVERS.map((server) => shell(server, 'cat /proc/sys/kernel/random/boot_id')));
 
 /** Lets covey manage the DNS records of the app's domain. */
-export async function manageDns(options: { program?: string } = {}): Promise<void> {
-  const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', HOST, '--ttl', '5'];
+export async function manageDns(options: { program?: string } = {}, flags: string[] = []): Promise<void> {
+  const zone = ['--provider', 'rfc2136', '--server', dns.server, '--name', HOST, '--ttl', '5', ...flags];
   await must(['cluster', 'dns', 'set', dns.zone, ...zone], { ...options, input: dns.credentialsText });
 }
 
