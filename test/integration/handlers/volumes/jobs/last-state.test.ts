@@ -228,7 +228,7 @@ describe('the last state of an app on a read-only store', () => {
     await expectRejected(abortDuringCopy, 'was cancelled');
 
     await put({ ...record, slave: 'node3' });
-    await expectRejected(send, 'does not accept its replicas');
+    await expectRejected(send, 'does not accept its data');
 
     await put(record);
     await shell(slave.store.root, 'fallocate -l $(($(df --output=avail . | tail -1) - 50000))K filler');
