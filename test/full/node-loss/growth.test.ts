@@ -154,7 +154,8 @@ it('one server rehearses and deploys a change without a failed request, and roll
   const traffic = startTraffic(hostOf('shop'), '/release', ['node1'], await rootCertificate('node1'));
   const output = await covey([...nextCommand('up --rehearse'), '--yes']).finally(traffic.end);
   expect(output).toContain('The release works on node1');
-  expect(output).not.toMatch(/warning:.*replica/);
+  // The deploy does not ask for a second server.
+  expect(output.match(/warning:.*/g)).toEqual([expect.stringContaining('may slow down the live app')]);
   expect(await traffic.end()).toEqual({ failed: [], served: { node1: expect.any(Number) } });
   expect(await fetchPage('node1', hostOf('shop'), '/release')).toBe('two\n');
   await addNote('mistake');
