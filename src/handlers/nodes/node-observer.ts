@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { projectOf } from '../../app/identity.ts';
+import { SWARM_PREFIX } from '../../app/keys.ts';
 import { appNamesByProject, createAppQuery } from '../../cluster/app-queries.ts';
 import type { ServedRoutes } from '../../cluster/served.ts';
-import type { ClusterView } from '../../cluster/view.ts';
+import { appIn, type ClusterView } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 import { type Check, type CheckResult, runChecks } from '../../lib/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -238,6 +239,9 @@ export function createNodeObserver(deps: {
   /** The records of the apps that have a finding. A change of one may be the fix. */
   let reportedApps: ClusterView['apps'] = [];
 
+  const isDestroyed = (app: string): boolean =>
+    view !== undefined && !app.startsWith(SWARM_PREFIX) && appIn(view, app) === undefined;
+
   async function checkWhenDue(signal: AbortSignal): Promise<void> {
     for await (const _ of checksDue.changes(signal)) await check(signal);
   }
@@ -247,7 +251,9 @@ export function createNodeObserver(deps: {
     const findings = (await runChecks(deps.checks(), signal)).filter(({ state }) => state !== 'ok');
     const names = findings.flatMap(({ apps = [] }) => apps.map(({ app }) => app));
     reportedApps = checkedApps.filter(({ name }) => names.includes(name));
-    publish('finding', new Map(findings.flatMap(findingFacts)));
+    // The checks of scheduled jobs still report a destroyed app until the scheduler's next pass.
+    const facts = findings.flatMap(findingFacts).filter(([, { app }]) => !app || !isDestroyed(app));
+    publish('finding', new Map(facts));
     publish('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
   }
 

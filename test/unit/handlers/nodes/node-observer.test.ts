@@ -278,6 +278,18 @@ it('gossips a separate finding for each app and subject, and none that combines 
     .toEqual(findings.map((finding) => ({ check: 'jobs', ...finding })));
 });
 
+it('drops the finding of a destroyed app, even if its check still reports it', async () => {
+  const findings = ['shop', 'swarm/a'].map(
+    (app): AppFinding => ({ ...errorFinding('failed', 'retry'), app, reason: 'bind-address-missing' }),
+  );
+  const { observing, published } = start([], findings);
+  const reported = () => published().findings.flatMap(({ app }) => app || []);
+  observing.records(view);
+  await expect.poll(reported).toEqual(['shop', 'swarm/a']);
+  observing.records({ ...view, apps: [] });
+  await expect.poll(reported).toEqual(['swarm/a']);
+});
+
 it('reports a replicated volume that Docker mounts from outside the store', async () => {
   const { observing, published } = start();
   const mounting = (source: string) =>
