@@ -18,13 +18,15 @@ afterAll(() => Promise.all(servers.map((server) => server.stop())));
 const server = (number: number) => servers[number - 1] as TestConsul;
 const signal = new AbortController().signal;
 
-/** Returns the voting servers. `status/peers` would also list those that do not vote yet. */
-async function votersOf({ client }: TestConsul): Promise<string[]> {
+/** Returns the servers in Raft's configuration, including those that do not vote yet. */
+async function raftServersOf({ client }: TestConsul) {
   // The call fails while there is no leader.
   const body = await client.getJson('/operator/raft/configuration', { signal }).catch(() => undefined);
   const { Servers: listed = [] } = (body ?? {}) as { Servers?: { Node: string; Voter: boolean }[] };
-  return listed.filter(({ Voter }) => Voter).map(({ Node }) => Node);
+  return listed;
 }
+
+const votersOf = async (at: TestConsul) => (await raftServersOf(at)).filter(({ Voter }) => Voter);
 
 const stateAt = async (at: TestConsul, node: string): Promise<Member['state'] | undefined> =>
   (await createConsulMembers(at.client).list()).find(({ name }) => name === node)?.state;
@@ -63,6 +65,10 @@ it('Consul keeps its quorum as servers leave or are removed, down to a single se
 it('a removed server can join again', async () => {
   await server(3).start();
   await until(async () => (await stateAt(server(1), 'node3')) === 'alive', 30_000);
-  await until(async () => (await votersOf(server(1))).length === 2, 60_000);
+
+  // The leader adds a server that it has just forgotten only when it next reconciles its members,
+  // which it does every 60 s. Autopilot then gives the server its vote within 20 s.
+  await until(async () => (await raftServersOf(server(1))).length === 2, 70_000);
+  await until(async () => (await votersOf(server(1))).length === 2, 40_000);
   expect((await createKv(server(3).client).get('app/foo'))?.value).toBe('1');
-}, 120_000);
+}, 150_000);
