@@ -84,9 +84,26 @@ export async function publish(repo: string, source: AppSource = {}): Promise<Pub
 export const runOn = (node: string, argv: readonly string[], options?: RunOptions): Promise<RunResult> =>
   lab.exec(node, argv, options);
 
+/** How the Docker daemon and the runtime refuse to start a command in a frozen container. */
+const FROZEN = /is paused, unpause the container before exec|cannot exec in a paused container/;
+
+/** covey freezes an app for a snapshot for at most this long. */
+const LONGEST_FREEZE_MS = 10_000;
+
+/** Repeats a `docker exec` that did not start, because covey had frozen the container for a snapshot. */
+async function runWhenThawed(node: string, argv: readonly string[]): Promise<RunResult> {
+  const isDockerExec = argv[0] === 'docker' && argv[1] === 'exec';
+  const deadline = Date.now() + LONGEST_FREEZE_MS;
+  for (;;) {
+    const result = await lab.exec(node, argv);
+    const isFrozen = isDockerExec && result.exitCode !== 0 && FROZEN.test(result.stdout + result.stderr);
+    if (!isFrozen || Date.now() > deadline) return result;
+  }
+}
+
 /** Runs a command on a machine and returns its standard output. Throws if the command fails. */
 export async function must(node: string, ...argv: string[]): Promise<string> {
-  const { exitCode, stdout, stderr } = await lab.exec(node, argv);
+  const { exitCode, stdout, stderr } = await runWhenThawed(node, argv);
   if (exitCode !== 0)
     throw new Error(`${node}$ ${argv.join(' ')} exited with status ${exitCode}: ${stdout}${stderr}`);
   return stdout;

@@ -212,7 +212,7 @@ describe('the loss of the master', () => {
     await must('node1', 'sync', '--file-system', SNAPSHOTS);
     // A constant writer ensures that the master's disk has newer data than any replica.
     const writer = 'while sleep 0.2; do date >> /data/clock; sync /data/clock; done';
-    await shell('node1', `docker exec --detach ${PICKY_CONTAINER} sh -c '${writer}'`);
+    await must('node1', 'docker', 'exec', '--detach', `${PICKY}-web-1`, 'sh', '-c', writer);
     // The slave must have seen a renewal of the new lease.
     const lease = await readLease();
     await expect.poll(readLease, POLL).not.toBe(lease);
