@@ -1,6 +1,7 @@
 // A lab as a released version of covey created it, and its upgrade to the working tree.
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { version as currentVersion } from '../src/lib/version.ts';
 import { copyInto, mustExec } from './containers.ts';
 import { syncImages } from './disk.ts';
 import { ensureImages } from './host/images.ts';
@@ -19,11 +20,13 @@ export const RELEASES = {
   '0.2.0': '0409e8bf',
   '0.3.0': 'db2a3bb8',
   '0.4.0': '674b2ce2',
+  '0.5.0': '64d95b6e',
 } as const;
 
-const [previousVersion, previousCommit] = Object.entries(RELEASES).at(-1) as [string, string];
+const earlierReleases = Object.entries(RELEASES).filter(([version]) => version !== currentVersion);
+const [previousVersion, previousCommit] = earlierReleases.at(-1) as [string, string];
 
-/** The newest release, whose peers must work together with those of the working tree. */
+/** The release before the working tree's version. The peers of both must work together. */
 export const PREVIOUS_RELEASE = { version: previousVersion, commit: previousCommit };
 
 /** Removes all machines with their disks. The next `up` creates an empty cluster. */

@@ -10,6 +10,7 @@ import { arm } from '../../e2e/fault-injection.ts';
 import { expectAt, postNote } from '../../e2e/placement.ts';
 import { covey, must, NODES, type PublishedApp, publish, record } from '../../e2e/support.ts';
 import { deployWithOldCli, expectPage, gitApp, WAIT } from './git-app.ts';
+import { linkedApp } from './linked-app.ts';
 import { uploadedApp } from './uploaded-app.ts';
 
 const LAB_OPTIONS = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
@@ -54,7 +55,11 @@ afterAll(async () => {
 
 describe.each(FORMATS)('format $format, written by version $version', ({ format, commit }) => {
   const cleanup = new AsyncDisposableStack();
-  const apps = [gitApp(format, cleanup), ...(format >= 3 ? [uploadedApp(format)] : [])];
+  const apps = [
+    gitApp(format, cleanup),
+    ...(format >= 3 ? [uploadedApp(format)] : []),
+    ...(format >= 5 ? [linkedApp] : []),
+  ];
   let moved: PublishedApp;
   let containersBefore: string;
   let recordsBefore: unknown[];

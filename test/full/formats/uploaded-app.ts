@@ -1,44 +1,25 @@
 // An app from `covey up`, which exists since format 3, with every kind of data and two releases.
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { root } from '../../../lab/settings.ts';
-import { covey, must, record, runOn } from '../../e2e/support.ts';
+import { covey, must, record } from '../../e2e/support.ts';
 import { fetchPage, postForm } from '../../e2e/up/laptop.ts';
-import {
-  DATA_DIRECTORIES,
-  NOTES_DOCKERFILE,
-  NOTES_TEMPLATE,
-  notesCompose,
-} from '../../e2e/up/notes-project.ts';
+import { DATA_DIRECTORIES, notesCompose } from '../../e2e/up/notes-project.ts';
 import type { StoredApp } from './git-app.ts';
+import { notesImageFiles, projectOnNode } from './project.ts';
 
-const APP = 'notes';
-const HOST = 'notes.up.lab';
+export const APP = 'notes';
+export const HOST = 'notes.up.lab';
 const PASSWORD = 'correct-horse-4711';
-/** The project is on node2, whose CLI has the version of that node. */
-const PROJECT = `/root/${APP}`;
 const MARKERS = DATA_DIRECTORIES.map((directory) => `${directory}/marker`).join(' ');
 
+const { up, writeProject } = projectOnNode(APP);
 const inContainer = (script: string) => must('node2', 'covey', 'exec', APP, '--', 'sh', '-c', script);
-const up = (...flags: string[]) =>
-  must('node2', 'sh', '-c', 'cd "$0" && exec covey up "$@"', PROJECT, ...flags);
-
-async function writeProject(files: Record<string, string>): Promise<void> {
-  for (const [path, input] of Object.entries(files)) {
-    const argv = ['sh', '-c', 'mkdir -p "$(dirname "$0")" && cat >"$0"', join(PROJECT, path)];
-    expect(await runOn('node2', argv, { input })).toMatchObject({ exitCode: 0 });
-  }
-}
 
 async function write(): Promise<void> {
   await writeProject({
     'compose.yaml': notesCompose(),
     'compose.override.yaml': 'services: { web: { volumes: ["./app.sqlite:/srv/app.sqlite"] } }',
     'app.sqlite': 'uploaded\n',
-    Dockerfile: NOTES_DOCKERFILE,
-    'server.pl': await readFile(join(root, NOTES_TEMPLATE, 'server.pl'), 'utf8'),
-    release: 'one\n',
+    ...(await notesImageFiles()),
     '.env': `PASSWORD=${PASSWORD}\n`,
     'data/notes': 'seeded\n',
   });
