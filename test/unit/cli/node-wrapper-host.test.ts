@@ -12,11 +12,17 @@ const DOCKER = `#!/bin/sh
 case "$1 $*" in
   image*) echo "sha256:\${IMAGE:-one}" ;;
   inspect*) echo running ;;
-  run*'--entrypoint tar'*)
+  run*'tar -chf'*)
     echo unpacked >> "$HOME/unpacked"
-    tar -cf - -C "$HOME/image" app usr/local/bin/node | head -c "\${ARCHIVE_BYTES:-1000000}" ;;
+    tar -cf - -C "$HOME/image" libatomic.so.1 app usr/local/bin/node | head -c "\${ARCHIVE_BYTES:-1000000}" ;;
   *) echo "container: $*" ;;
 esac
+`;
+
+/** Like the real one, this Node.js does not start without its library. */
+const NODE = `#!/bin/sh
+[ -e "\${LD_LIBRARY_PATH%%:*}/libatomic.so.1" ] || exit 127
+[ "$1" = --version ] || exec sh "$@"
 `;
 
 const CLI = `
@@ -31,7 +37,8 @@ beforeEach(async () => {
   home = await realpath(await mkdtemp(join(tmpdir(), 'covey-node-')));
   await write('bin/docker', DOCKER);
   await write('bin/id', '#!/bin/sh\necho "$USER_ID"\n');
-  await write('image/usr/local/bin/node', '#!/bin/sh\n[ "$1" = --version ] || exec sh "$@"\n');
+  await write('image/libatomic.so.1', '');
+  await write('image/usr/local/bin/node', NODE);
   await write('image/app/bin/covey', CLI);
 });
 afterEach(() => rm(home, { recursive: true }));
