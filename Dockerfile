@@ -1,5 +1,5 @@
 # The peer's image. Layers that rarely change (packages) come first, and covey comes last.
-FROM node:24-trixie-slim AS deps
+FROM node:26-trixie-slim AS deps
 # Debian's Compose (2.26) accepts post_start, pre_stop and gpus, but ignores them.
 COPY --from=docker/compose-bin:v2.40.3 /docker-compose /usr/libexec/docker/cli-plugins/docker-compose
 RUN apt-get update && apt-get install -y --no-install-recommends \
@@ -34,7 +34,7 @@ WORKDIR /app
 ENV PATH=/app/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin NODE_ENV=production
 
 # Builds the npm package that users install. The lab builds it outside Docker (lab/peer-image.ts).
-FROM node:24-trixie-slim AS package
+FROM node:26-trixie-slim AS package
 WORKDIR /covey/sources
 # A clone has the lock file and .npmrc, and the package is built from its sources.
 # On a node, `covey cluster` has already uploaded the built package.

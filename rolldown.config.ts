@@ -135,7 +135,7 @@ const program = defineConfig({
     'renewal-thread': 'src/lease/renewal-thread-main.ts',
   },
   platform: 'node',
-  transform: { target: 'node20', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
+  transform: { target: 'node26', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
   plugins: [withoutSsh, lazyHttpExports, modulePaths, ascii, licences],
   output: { dir: 'dist', cleanDir: true, comments: false },
 });

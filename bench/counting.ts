@@ -86,7 +86,7 @@ async function fillWeek(): Promise<void> {
 
 const name = `covey-bench-counting-${process.pid}`;
 const logs = ['--log-driver', 'json-file', '--log-opt', 'max-size=10m', '--log-opt', 'max-file=3'];
-await run(['docker', 'run', '--detach', '--name', name, ...logs, 'node:24-trixie-slim', 'sleep', '3600']);
+await run(['docker', 'run', '--detach', '--name', name, ...logs, 'node:26-trixie-slim', 'sleep', '3600']);
 const write = (lines: readonly string[]) =>
   run(['docker', 'exec', '--interactive', name, 'sh', '-c', 'cat >/proc/1/fd/1'], {
     input: `${lines.join('\n')}\n`,

@@ -94,7 +94,7 @@ async function sampleFreezes(app: string): Promise<number[]> {
     Number(metric.exec(await runOnNode(MASTER, ['curl', '-fsS', 'http://127.0.0.1:7702/metrics']))?.[1] ?? 0);
   const durations: number[] = [];
   let previous = await readTotal();
-  for (const end = Date.now() + seconds * 1000; Date.now() < end; ) {
+  for (const end = Date.now() + seconds * 1000; Date.now() < end;) {
     await sleep(METRICS_POLL_MS, undefined, { signal });
     const total = await readTotal();
     if (total > previous) durations.push((total - previous) * 1000);

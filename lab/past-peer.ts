@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { CoveyError } from '../src/lib/errors.ts';
 import { addressOf, docker } from './docker.ts';
 import { publishDirectory } from './git-server.ts';
+import { ensureImages } from './host/images.ts';
 import { capture, pipe } from './run.ts';
-import { names, root } from './settings.ts';
+import { images, names, root } from './settings.ts';
 
 const pastPeer = 'covey/peer:past';
 /** The name of the repository on the lab's git server. */
@@ -36,6 +37,11 @@ export async function withCheckout<T>(
   }
 }
 
+/** Provides the image on which the Dockerfiles of past commits are based. */
+export async function ensurePastNodeImage(signal?: AbortSignal): Promise<void> {
+  await ensureImages((line) => process.stderr.write(`lab: ${line}\n`), signal, images.pastNode);
+}
+
 /**
  * Builds the peer's image with the Dockerfile of a commit, from a repository URL as in
  * docs/getting-started/install.md. Calls `use` with its tag, and then removes the image.
@@ -45,6 +51,7 @@ export async function withPeerImage(
   signal: AbortSignal | undefined,
   use: (image: string) => Promise<unknown>,
 ): Promise<void> {
+  await ensurePastNodeImage(signal);
   await withCheckout(commit, signal, (checkout) => publishDirectory(checkout, repository, branch));
   const source = `http://${await addressOf(names.git)}/${repository}.git#${branch}`;
   await docker(['build', '--network', 'host', '--tag', pastPeer, source], { ...(signal && { signal }) });

@@ -93,7 +93,9 @@ export const images = {
   bookworm: 'debian:bookworm-slim',
   forky: 'debian:forky-slim',
   ...(host.ubuntu ? { ubuntu: `ubuntu:${host.ubuntu}` } : {}),
-  node: 'node:24-trixie-slim',
+  node: 'node:26-trixie-slim',
+  /** The base of the peer's image up to 0.5.0. */
+  pastNode: 'node:24-trixie-slim',
   compose: composeImage,
   ...serviceImages(readFileSync(`${root}docker-compose.yml`, 'utf8')),
   peerDeps: 'covey/peer-deps:latest',

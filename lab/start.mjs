@@ -1,5 +1,5 @@
 // Usage: `node lab/start.mjs FILE [ARGUMENT...]`
-// Installs the dependencies, which include Node.js 24, and runs a TypeScript file of this project
+// Installs the dependencies, which include Node.js 26, and runs a TypeScript file of this project
 // with that version. Written in plain JavaScript so that any installed Node.js can run it.
 import { spawn, spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';

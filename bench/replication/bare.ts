@@ -39,7 +39,7 @@ export async function openBareReplication(volume: string, cleanup: Cleanup, name
   async function repeat(intervalMs: number, durationMs: number, signal: AbortSignal): Promise<void> {
     const end = Date.now() + durationMs;
     // On average, covey's first round also starts after half an interval.
-    for (let due = Date.now() + intervalMs / 2; Math.max(due, Date.now()) < end; ) {
+    for (let due = Date.now() + intervalMs / 2; Math.max(due, Date.now()) < end;) {
       await pause(Math.max(0, due - Date.now()), undefined, { signal });
       due = Date.now() + intervalMs;
       await once();

@@ -44,7 +44,7 @@ const IDLE = { share: 0.1, intervalMs: 250, samples: 2, timeoutMs: 120_000 };
 /** Waits until the process is idle. */
 export async function waitUntilIdle(pid: number, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + IDLE.timeoutMs;
-  for (let idleSamples = 0; idleSamples < IDLE.samples; ) {
+  for (let idleSamples = 0; idleSamples < IDLE.samples;) {
     const before = await cpuOf(pid);
     await pause(IDLE.intervalMs, undefined, { signal });
     const used = (await cpuOf(pid)) - before;

@@ -1,4 +1,4 @@
-import { copyFile, link, mkdtemp, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { exclusive } from '../exclusive.ts';
@@ -62,7 +62,7 @@ function substituteRecipe(tag: string, name: string): Recipe {
     make: async (recipe, mirror, signal) => {
       const context = await mkdtemp(join(tmpdir(), `covey-${name}-`));
       try {
-        if (name === 'node') await addNodeToContext(context, signal);
+        if (name === 'node') await addNodeToContext(context, tag, signal);
         const args = { ARCHIVE: (await mirror()).archive };
         const usesArchive = (await readFile(file, 'utf8')).includes('ARG ARCHIVE');
         await build({ tag, recipe, context, file, ...(usesArchive && { args }), ...(signal && { signal }) });
@@ -73,16 +73,17 @@ function substituteRecipe(tag: string, name: string): Recipe {
   };
 }
 
-/** Adds the Node.js binary from node_modules and an npm tarball to a build context. */
-async function addNodeToContext(context: string, signal?: AbortSignal): Promise<void> {
-  const binary = join(root, 'node_modules/node/bin/node');
-  await link(binary, join(context, 'node')).catch(() => copyFile(binary, join(context, 'node')));
-  await run(['npm', 'pack', 'npm@11', '--silent', '--pack-destination', context], {
-    cwd: root,
-    ...(signal && { signal }),
-  });
-  const tarball = (await readdir(context)).find((name) => name.endsWith('.tgz'));
-  await rename(join(context, tarball ?? 'npm.tgz'), join(context, 'npm.tgz'));
+/** Adds npm, and the Node.js version that an image's tag names, to a build context as tarballs. */
+async function addNodeToContext(context: string, tag: string, signal?: AbortSignal): Promise<void> {
+  const major = Number.parseInt(tag.slice('node:'.length), 10);
+  const packages = { node: `node-linux-${process.arch}@${major}`, npm: 'npm@11' };
+  for (const [name, spec] of Object.entries(packages)) {
+    const tarball = await run(['npm', 'pack', spec, '--silent', '--pack-destination', context], {
+      cwd: root,
+      ...(signal && { signal }),
+    });
+    await rename(join(context, tarball.trim()), join(context, `${name}.tgz`));
+  }
 }
 
 /** Returns the recipe of a lab-specific image, built from a directory with a Dockerfile. */
@@ -141,6 +142,7 @@ const recipes: Recipe[] = [
     .map((release) => ({ ...debianRecipe(release), onDemand: true }) as const),
   substituteRecipe(images.consul, 'consul'),
   substituteRecipe(images.node, 'node'),
+  { ...substituteRecipe(images.pastNode, 'node'), onDemand: true },
   substituteRecipe(images.compose, 'compose'),
   ...machineRecipes(),
   peerDeps,

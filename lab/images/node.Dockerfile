@@ -1,8 +1,10 @@
-# Substitute for node:24-trixie-slim. It contains npm and the Node.js binary from the npm package
-# "node", which this project runs on.
+# Substitute for node:VERSION-trixie-slim. It contains npm and the Node.js binary from their npm packages.
+FROM debian:trixie-slim AS unpacked
+ADD node.tgz /
+
 FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 libstdc++6 && rm -rf /var/lib/apt/lists/*
-COPY node /usr/local/bin/node
+COPY --from=unpacked /package/bin/node /usr/local/bin/node
 ADD npm.tgz /usr/local/lib/node_modules/
 RUN cd /usr/local/lib/node_modules && mv package npm \
  && ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm \

@@ -125,7 +125,7 @@ function wordPattern(words: readonly string[]): RegExp {
   const all = words
     .filter((word) => word !== '')
     .toSorted((a, b) => b.length - a.length)
-    .map((word) => word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+    .map((word) => RegExp.escape(word));
   // An empty character class matches nothing.
   const any = all.length === 0 ? '[]' : all.join('|');
   return new RegExp(`(?<![A-Za-z0-9])(${any})(?:[_-][\\w-]*(?:[.][\\w-]+)*|(?![A-Za-z0-9]))`, 'g');

@@ -16,8 +16,6 @@ try {
   const program = createProgram({ json });
   const typed = parseGlobalOptions(program, args.slice(2));
   suggestForConnection(program.opts());
-  // The package also runs on Node 20, where the commands need polyfills.
-  if (Number.parseInt(process.versions.node, 10) < 24) await import('./polyfills.ts');
   const line = await resolveLine(program, typed);
   await loadProgram(line, program);
   await program.parseAsync(line, { from: 'user' });

@@ -72,8 +72,7 @@ export const isHoldAheadOfRecord = (
  * generation `index` of the record.
  */
 export type BalanceState =
-  | { readonly out: 'leaving' | 'gone' }
-  | { readonly record: AppRecord; readonly index: number };
+  { readonly out: 'leaving' | 'gone' } | { readonly record: AppRecord; readonly index: number };
 
 /** Containers that receive the requests that the routes address to other containers. */
 export interface ContainerReplacements {

@@ -49,7 +49,7 @@ export function createWatched<T>(initial: T): Watched<T> {
       for (const check of [...waiting]) check();
     },
     changes: async function* (signal) {
-      for (let seen = -1; !signal.aborted; ) {
+      for (let seen = -1; !signal.aborted;) {
         if (seen === version)
           // The rejection is ignored, because an abort also stops the loop.
           await until(() => seen !== version || undefined, signal).catch(() => undefined);

@@ -351,7 +351,7 @@ async function waitForConnectResult(client: GrpcChannel, until: () => number): P
  * Resolves to true if a connection attempt takes too long, and to false once the channel is closed.
  */
 async function connectTimesOut(client: GrpcChannel): Promise<boolean> {
-  for (let since = Date.now(); ; ) {
+  for (let since = Date.now(); ;) {
     const state = client.getChannel().getConnectivityState(false);
     if (state === SHUTDOWN) return false;
     const until = state === CONNECTING ? since + client.connectTimeoutMs() : Number.POSITIVE_INFINITY;

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import descriptors from 'protobufjs/ext/descriptor/index.js';
+import descriptors from 'protobufjs/ext/descriptor.js';
 
 /**
  * Returns one encoded FileDescriptorProto for each file of `root`, as protoc would write it, with

@@ -175,7 +175,7 @@ export function installAuthGate(
     );
   http2.on('session', trackSession);
   http2.off('stream', grpcListener as () => void);
-  http2.on('stream', (stream, headers, ...rest) => {
+  http2.on('stream', (stream: ServerHttp2Stream, headers, ...rest) => {
     if (authenticateCall(stream, headers)) grpcListener.call(http2, stream, headers, ...rest);
   });
   onRightsChanged?.(reauthenticateCalls);

@@ -34,6 +34,16 @@ function countForGc(messageBytes: number): void {
   if (messageBytes >= BULK_MESSAGE_BYTES) countTransferredBytes(messageBytes);
 }
 
+/**
+ * Returns a reader that replaces invalid UTF-8 instead of rejecting the whole message. protobufjs
+ * itself writes such bytes for text that was cut in the middle of a character.
+ */
+function lenientReader(bytes: Buffer): protobuf.Reader {
+  const reader = protobuf.Reader.create(bytes);
+  reader.stringVerify = reader.string;
+  return reader;
+}
+
 function codecOf(type: protobuf.Type) {
   return {
     serialize: (message: object) => {
@@ -43,7 +53,7 @@ function codecOf(type: protobuf.Type) {
     },
     deserialize: (bytes: Buffer) => {
       countForGc(bytes.length);
-      return type.toObject(type.decode(bytes), CONVERSION);
+      return type.toObject(type.decode(lenientReader(bytes)), CONVERSION);
     },
   };
 }

@@ -14,7 +14,7 @@ import { dokployTemplate, readerTemplate, SOCKET_COMPOSE } from '../support/temp
 const APP = 'reader';
 const HOST = 'feeds.catalog.lab';
 const AUTH_HOST = 'auth.portal.catalog.lab';
-const NODE_IMAGE = 'node:24-trixie-slim';
+const NODE_IMAGE = 'node:26-trixie-slim';
 const SERVER =
   '$$s = IO::Socket::INET->new(LocalPort => 8080, Listen => 50, ReuseAddr => 1); $$SIG{PIPE} = "IGNORE"; while ($$c = $$s->accept) { while (<$$c>) { last if /^\\r$$/ } print $$c "HTTP/1.0 200 OK\\r\\n\\r\\nok"; close $$c }';
 const OTHERS = { ...dokployTemplate('admin', { compose: SOCKET_COMPOSE }), ...pagesTemplate('api') };

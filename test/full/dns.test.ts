@@ -65,7 +65,7 @@ it.each([
   const killed = agentsToKill(holder);
   for (const node of killed) await must(node, 'docker', 'kill', 'covey-consul');
   try {
-    for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt; ) {
+    for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt;) {
       expect(await holders()).toEqual([holder]);
       expect((await requestSite({ via: floatingIp, host: 'none.lab', within: 2_000 })).status).toBe(503);
     }

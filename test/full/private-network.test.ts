@@ -260,7 +260,7 @@ it('stops no app at home while the tunnel is down', async () => {
   await waitForFailover(APP, 'automatic');
   const container = await containerOn(master);
   await vpn.setInterrupted(true);
-  for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt; ) {
+  for (const endsAt = Date.now() + OUTAGE_MS; Date.now() < endsAt;) {
     for (const node of HOME)
       expect(
         (await requestVia(node, { host: HOST, path: '/release', ca: ca.root, within: 5_000 })).body,

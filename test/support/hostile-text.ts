@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { apps, host, sites } from './records.ts';
 
 const names = ['alpha', 'beta', 'gamma', 'delta'];

@@ -4,7 +4,7 @@ import type {
   IFieldDescriptorProto,
   IFileDescriptorProto,
   IOneofDescriptorProto,
-} from 'protobufjs/ext/descriptor/index.js';
+} from 'protobufjs/ext/descriptor.js';
 
 type Field = IFieldDescriptorProto & { jsonName?: string; proto3Optional?: boolean };
 type Message = IDescriptorProto;

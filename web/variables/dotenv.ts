@@ -27,7 +27,7 @@ export function parseDotenv(input: string): { edits: VariableEdit[]; error?: str
     return { edits: [], error: t('The file is larger than {}.', formatSize(MAX_ENV_FILE_BYTES)) };
   const text = `${input.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n')}\n`;
   const edits: VariableEdit[] = [];
-  for (let offset = 0; offset < text.length; ) {
+  for (let offset = 0; offset < text.length;) {
     const { length = 0, edit, error } = readEntry(text.slice(offset));
     if (error) return { edits: [], error: t('Line {}: {}', text.slice(0, offset).split('\n').length, error) };
     if (edit) edits.push(edit);

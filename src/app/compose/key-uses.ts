@@ -24,14 +24,7 @@ type TemplateUse = 'allow' | 'check' | 'as-tenant' | 'access';
  * - `omit`: omitted silently, or with a warning that gives this reason.
  */
 type CopyUse =
-  | 'keep'
-  | 'check'
-  | 'rename'
-  | 'node'
-  | 'omit'
-  | 'unlisted'
-  | { omit: string }
-  | { reject: string };
+  'keep' | 'check' | 'rename' | 'node' | 'omit' | 'unlisted' | { omit: string } | { reject: string };
 
 export type KeyTrait =
   /** The catalog hides a template from tenants if this key breaks their rule, which reads short syntax too. */

@@ -37,7 +37,7 @@ export function certificatesCommand(): Command {
     });
 }
 
-export function certificatesText({ certificates }: ListReply): string {
+function certificatesText({ certificates }: ListReply): string {
   const rows = certificates.map(({ app, host, node, state, issuer, expiresAt }) => [
     app,
     host,

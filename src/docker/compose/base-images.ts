@@ -151,6 +151,6 @@ export async function writePinnedDockerfile(
 function patternOf(reference: string): RegExp {
   const parts = shortImageName(reference)
     .split('*')
-    .map((part) => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
+    .map((part) => RegExp.escape(part));
   return new RegExp(`^${parts.join('.*')}${isDigestReference(reference) ? '' : '(:latest)?'}$`);
 }

@@ -1,13 +1,14 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { PassThrough, Readable, type Transform, type Writable } from 'node:stream';
+import { PassThrough, Readable, type Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
-import { extract, type Headers, type Pack, pack } from 'tar-stream';
+import { type ExtractEvents, extract, type Header } from 'tar-stream';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import { describeImages, type LayerFile } from './image-archive.ts';
 import { UNCOMPRESSED_LAYER_TYPE } from './stored-images.ts';
+import { createTarWriter, type TarFile, type TarWriter } from './tar-writer.ts';
 
 interface ForeignArchiveOptions {
   /** The only tag that the image gets. */
@@ -60,18 +61,18 @@ export async function loadForeignArchive(
 ): Promise<void> {
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
-  const output = pack();
+  const output = createTarWriter();
 
   async function rewrite(): Promise<void> {
     const contents = await forwardLayers(chunks, output, { ...options, signal });
     const image = { name: options.name, ...findImage(contents) };
     const paths = new Map([...contents.layers.values()].map(({ digest, path }) => [digest, path]));
     for (const { name, content } of describeImages([image], (digest) => paths.get(digest) ?? ''))
-      output.entry({ name }, content);
-    output.finalize();
+      output.addFile(name, content);
+    output.finish();
   }
 
-  const tasks = [options.load(output, signal), rewrite()];
+  const tasks = [options.load(output.stream, signal), rewrite()];
   await Promise.all(tasks.map((task) => task.catch((thrown) => failure.abort(asCoveyError(thrown)))));
   failure.signal.throwIfAborted();
 }
@@ -98,7 +99,7 @@ function findImage({ documents, layers }: ArchiveContents): { config: Buffer; la
 /** Writes each file that may be a layer to `output` under a new name, and keeps the JSON files. */
 async function forwardLayers(
   chunks: AsyncIterable<Uint8Array>,
-  output: Pack,
+  output: TarWriter,
   { assertSize, signal }: ForeignArchiveOptions,
 ): Promise<ArchiveContents> {
   const contents: ArchiveContents = { documents: new Map(), layers: new Map() };
@@ -110,10 +111,10 @@ async function forwardLayers(
     assertSize(totals.layerBytes);
   };
 
-  async function readEntry({ name, type, size = 0 }: Headers, stream: Readable): Promise<void> {
+  async function readEntry({ name, type, size }: Header, stream: ExtractEvents['entry'][1]): Promise<void> {
     if (++totals.entries > MAX_ENTRIES) throw invalidArchive(`it has more than ${MAX_ENTRIES} files`);
     if (type !== 'file' || size === 0) return void stream.resume();
-    const { head, all } = await peek(stream.pipe(new PassThrough()));
+    const { head, all } = await peek(stream as AsyncIterable<Buffer>);
     if (size <= MAX_DOCUMENT_BYTES && /^(\{\s*["}]|\[\s*\{)/.test(head.toString('latin1', 0, 64))) {
       totals.documentBytes += size;
       if (totals.documentBytes > MAX_TOTAL_DOCUMENT_BYTES) throw invalidArchive('its metadata is too large');
@@ -121,7 +122,7 @@ async function forwardLayers(
       return;
     }
     const path = `${directory}/${totals.entries}`;
-    const target = (done: () => void) => output.entry({ name: path, size }, done);
+    const target = output.openFile(path, size);
     const {
       diffId,
       digest,
@@ -132,7 +133,10 @@ async function forwardLayers(
 
   const input = extract();
   input.on('entry', (header, stream, next) => {
-    readEntry(header, stream).then(next, (error: Error) => input.destroy(error));
+    readEntry(header, stream).then(
+      () => next(),
+      (error: Error) => input.destroy(error),
+    );
   });
   await pipeline(Readable.from(chunks), input, { signal }).catch((thrown: Error) => {
     signal.throwIfAborted();
@@ -152,7 +156,8 @@ async function peek(stream: AsyncIterable<Buffer>): Promise<{ head: Buffer; all:
   }
   async function* all(): AsyncGenerator<Buffer> {
     yield head;
-    yield* { [Symbol.asyncIterator]: () => iterator };
+    // Closing the iterator would destroy the whole archive, and hide the reader's own error.
+    yield* { [Symbol.asyncIterator]: () => ({ next: () => iterator.next() }) };
   }
   return { head, all: all() };
 }
@@ -161,7 +166,7 @@ async function peek(stream: AsyncIterable<Buffer>): Promise<{ head: Buffer; all:
 async function forwardLayer(
   head: Buffer,
   chunks: AsyncIterable<Buffer>,
-  openEntry: (done: () => void) => Writable,
+  target: TarFile,
   countBytes: (bytes: number) => void,
   signal: AbortSignal,
 ): Promise<{ diffId: string; digest: string; type: string }> {
@@ -169,17 +174,14 @@ async function forwardLayer(
     head.toString('hex', 0, MAGIC_BYTES).startsWith(magic),
   );
   const [stored, uncompressed] = [createHash('sha256'), createHash('sha256')];
-  const written = Promise.withResolvers<void>();
-  const entry = openEntry(written.resolve);
 
   async function* forward(): AsyncGenerator<Buffer> {
     for await (const chunk of chunks) {
       if (compression) stored.update(chunk);
-      await new Promise((resolve) => entry.write(chunk, resolve));
+      await target.write(chunk);
       yield chunk;
     }
-    entry.end();
-    await written.promise;
+    await target.end();
   }
 
   async function measure(source: AsyncIterable<Buffer>): Promise<void> {

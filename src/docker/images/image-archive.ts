@@ -1,8 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { pack } from 'tar-stream';
 import { CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
+import { createTarWriter, type TarFile } from './tar-writer.ts';
 
 export interface LayerFile {
   digest: string;
@@ -41,20 +41,20 @@ export function startImageLoad(
   files: readonly LayerFile[],
   load: (archive: Readable, signal: AbortSignal) => Promise<void>,
 ): ImageLoad {
-  const archive = pack();
+  const archive = createTarWriter();
   // Use unique file names: containerd waits for an earlier file of the same name, which may belong
   // to an interrupted transfer.
   const dir = randomUUID();
   const layerPath = (digest: string) => `${dir}/${digest.replace('sha256:', '')}`;
   const stop = new AbortController();
-  for (const { name, content } of describeImages(images, layerPath)) archive.entry({ name }, content);
+  for (const { name, content } of describeImages(images, layerPath)) archive.addFile(name, content);
 
   let missing = files.reduce((sum, { bytes }) => sum + bytes, 0);
   const remainingFiles = [...files];
-  let entry: { stream: NodeJS.WritableStream; remainingBytes: number; ended: Promise<void> } | undefined;
+  let entry: { file: TarFile; remainingBytes: number } | undefined;
   // Nothing reads the archive once Docker has responded, so a pending write must fail then.
   const responded = new AbortController();
-  const done = load(archive, stop.signal);
+  const done = load(archive.stream, stop.signal);
   const prematureEnd = new CoveyError(
     'failed',
     'Docker stopped loading an image before it had received all layers.',
@@ -64,13 +64,6 @@ export function startImageLoad(
     (error: unknown) => responded.abort(error),
   );
 
-  async function awaitWrite(write: (callback: (error?: Error | null) => void) => void): Promise<void> {
-    responded.signal.throwIfAborted();
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
-    write((error) => (error ? reject(error) : resolve()));
-    await unlessAborted(promise, responded.signal);
-  }
-
   return {
     missing: () => missing,
 
@@ -79,25 +72,22 @@ export function startImageLoad(
       while (rest.length > 0) {
         if (entry === undefined) {
           const { digest, bytes: size } = remainingFiles.shift() as LayerFile;
-          const ended = Promise.withResolvers<void>();
-          const stream = archive.entry({ name: layerPath(digest), size }, () => ended.resolve());
-          entry = { stream, remainingBytes: size, ended: ended.promise };
+          entry = { file: archive.openFile(layerPath(digest), size), remainingBytes: size };
         }
-        const { stream, ended } = entry;
         const part = rest.subarray(0, entry.remainingBytes);
         rest = rest.subarray(part.length);
         entry.remainingBytes -= part.length;
         missing -= part.length;
-        await awaitWrite((callback) => stream.write(part, callback));
+        responded.signal.throwIfAborted();
+        await unlessAborted(entry.file.write(part), responded.signal);
         if (entry.remainingBytes > 0) return;
-        stream.end();
-        await ended;
+        await unlessAborted(entry.file.end(), responded.signal);
         entry = undefined;
       }
     },
 
     async finish() {
-      archive.finalize();
+      archive.finish();
       await done;
     },
 

@@ -10,7 +10,7 @@ export function hostReplacer(hosts: Readonly<Record<string, string>>): (text: st
   const replacements = new Map(Object.entries(hosts).map(([from, to]) => [from.toLowerCase(), to]));
   if (replacements.size === 0) return (text) => text;
   const names = [...replacements.keys()].toSorted((a, b) => b.length - a.length);
-  const any = names.map((name) => name.replace(/[^\w-]/g, '\\$&')).join('|');
+  const any = names.map((name) => RegExp.escape(name)).join('|');
   // After "@" it is a host only in `scheme://user@host` and `user:password@host`.
   const start = String.raw`(?:(?<![\w.@-])|(?<=(?:://[^\s/@]*|(?<!mailto):[^\s/@:"'<]+)@))`;
   const pattern = new RegExp(String.raw`${start}(?:${any})(?![\w-]|\.\w)`, 'gi');

@@ -9,7 +9,6 @@ import type { CpuPace } from '../../lib/cpu-pace.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
-import { supportsZstd } from '../../volumes/transfer/compression.ts';
 import { createTransferLink, type LinkTimeouts, type TransferLink } from '../../volumes/transfer/link.ts';
 import { createTransferMeter, type TransferMeter } from '../../volumes/transfer/progress.ts';
 import { describeTransferProgress, transferPercent } from '../volumes/index.ts';
@@ -206,7 +205,7 @@ async function streamLayers(
   }).on('error', reject);
   try {
     const ended = link.receive('end', sink);
-    link.send({ kind: 'send', from: loader.offset, unpacks: supportsZstd });
+    link.send({ kind: 'send', from: loader.offset, unpacks: true });
     await Promise.race([ended, failed]);
     if (link.received() !== total) {
       throw new CoveyError(

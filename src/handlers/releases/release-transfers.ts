@@ -12,7 +12,6 @@ import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-clie
 import { peerMethods } from '../../rpc/proto.ts';
 import { acceptStreams, openPeerStream, releaseProtocol } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
-import { supportsZstd } from '../../volumes/transfer/compression.ts';
 import { createTransferLink } from '../../volumes/transfer/link.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { createTransferSource, sendAndConfirm } from '../volumes/index.ts';
@@ -89,7 +88,7 @@ async function fetchOverStream(
   exitedEarly.catch(() => undefined); // The error is thrown below, unless the link fails first.
   try {
     const ended = link.receive('end', archive);
-    link.send({ kind: 'release', version: 1, ...release, unpacks: supportsZstd });
+    link.send({ kind: 'release', version: 1, ...release, unpacks: true });
     const { bytes } = await Promise.race([ended, exitedEarly]);
     if (bytes !== link.received()) throw incompleteTransferError(node, link.received());
     archive.end();

@@ -108,7 +108,7 @@ export async function* readFileContents(
   size: number,
   shownAs: ByteString,
 ): AsyncGenerator<Buffer, void> {
-  for (let position = 0; position < size; ) {
+  for (let position = 0; position < size;) {
     const buffer = Buffer.allocUnsafe(Math.min(COPY_CHUNK_BYTES, size - position));
     const { bytesRead } = await handle.read(buffer, 0, buffer.length, position);
     if (bytesRead === 0) throw changedError(shownAs, 'truncated');

@@ -145,7 +145,7 @@ async function writeChunk(file: IncomingFile, chunk: Buffer): Promise<void> {
   const start = file.received;
   file.received += chunk.length;
   if (chunk.equals(ZEROS)) return;
-  for (let offset = 0; offset < chunk.length; )
+  for (let offset = 0; offset < chunk.length;)
     offset += (await file.handle.write(chunk, offset, chunk.length - offset, start + offset)).bytesWritten;
 }
 

@@ -28,7 +28,7 @@ export function createHaproxyCommand(path: string): HaproxyCommand {
       const chunks: Buffer[] = [];
       const stop = () => socket.destroy(new Error('timed out waiting for a response'));
       deadline.addEventListener('abort', stop, { once: true });
-      socket.on('data', (chunk) => chunks.push(chunk));
+      socket.on('data', (chunk: Buffer) => chunks.push(chunk));
       socket.on('error', fail);
       socket.on('close', () => deadline.removeEventListener('abort', stop));
       socket.on('end', () => resolve(Buffer.concat(chunks).toString('utf8').trim()));

@@ -6,10 +6,7 @@ import { MAX_DATA_FRAME_BYTES } from './frames.ts';
 /** The unit of compression: small enough to wait for, and large enough to contain repetitions. */
 export const COMPRESSION_CHUNK_BYTES = 256 * 1024;
 
-/** Node.js supports zstd since version 22.15. */
-export const supportsZstd = typeof zlib.zstdCompress === 'function';
-
-const compress = supportsZstd ? promisify(zlib.zstdCompress) : undefined;
+const compress = promisify(zlib.zstdCompress);
 /** Each `chunkSize` of output costs a round trip to the thread pool. The default is 16 KiB. */
 const options = {
   chunkSize: COMPRESSION_CHUNK_BYTES,
@@ -17,8 +14,8 @@ const options = {
 };
 
 /** Compresses a chunk in another thread. */
-export async function compressChunk(chunk: Buffer): Promise<Buffer> {
-  return compress === undefined ? chunk : await compress(chunk, options);
+export function compressChunk(chunk: Buffer): Promise<Buffer> {
+  return compress(chunk, options);
 }
 
 /** Errors: `invalid` if the input was not produced by `compressChunk`. */

@@ -5,7 +5,6 @@ import { createKeyedLock } from '../keyed-lock.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../store.ts';
 import { startBtrfsReceive } from './btrfs-process.ts';
-import { supportsZstd } from './compression.ts';
 import { usesCopyOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
 import type { DamagedSnapshots } from './damage.ts';
 import type { VolumeGuard } from './guard.ts';
@@ -149,7 +148,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
         have,
         parent,
         stream,
-        unpacks: supportsZstd,
+        unpacks: true,
         parts: supportsIncrements,
       });
     };

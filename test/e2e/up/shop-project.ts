@@ -33,7 +33,7 @@ roles[process.argv[2]]();
 
 export const SHOP_COMPOSE = `
 x-common: &common
-  image: node:24-trixie-slim
+  image: node:26-trixie-slim
   restart: unless-stopped
 services:
   store:

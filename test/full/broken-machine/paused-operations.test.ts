@@ -23,7 +23,7 @@ process.on('SIGTERM', () => process.exit());
 
 const COMPOSE = `services:
   web:
-    image: node:24-trixie-slim
+    image: node:26-trixie-slim
     command: [node, /server.cjs]
     environment: {TITLE: "\${TITLE:-first}"}
     expose: [8080]
@@ -53,7 +53,7 @@ async function runWithPause(args: string[], [stepNode, kind]: [string, string], 
 }
 
 beforeAll(async () => {
-  await copyImageToMachines('node:24-trixie-slim');
+  await copyImageToMachines('node:26-trixie-slim');
   await removeApp(APP);
   laptop = await createLaptop();
   await laptop.write(APP, { 'server.cjs': SERVER, 'compose.yaml': COMPOSE });

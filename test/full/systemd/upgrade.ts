@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { withCheckout } from '../../../lab/past-peer.ts';
+import { ensurePastNodeImage, withCheckout } from '../../../lab/past-peer.ts';
 import { PREVIOUS_RELEASE } from '../../../lab/releases.ts';
 import { run } from '../../../lab/run.ts';
 import { images, serviceImages } from '../../../lab/settings.ts';
@@ -38,6 +38,8 @@ const installPreviousRelease = () =>
     const tags = serviceImages(await readFile(join(checkout, 'docker-compose.yml'), 'utf8'));
     for (const service of ['consul', 'haproxy', 'caddy'] as const)
       await machines.mirror(images[service], tags[service]);
+    await ensurePastNodeImage();
+    await machines.mirror(images.pastNode);
     await run(['npm', 'ci', '--ignore-scripts', '--no-audit'], { cwd: checkout });
     const output = await run(['npm', 'pack', '--pack-destination', tempDir], { cwd: checkout });
     return install(join(tempDir, output.split('\n').at(-1) ?? ''), 'release');

@@ -70,9 +70,9 @@ async function expectQuickCutover(...args: string[]): Promise<void> {
 }
 
 beforeAll(async () => {
-  await copyImageToMachines('node:24-trixie-slim');
+  await copyImageToMachines('node:26-trixie-slim');
   await write({
-    Dockerfile: 'FROM node:24-trixie-slim\nCOPY servers.js /\n',
+    Dockerfile: 'FROM node:26-trixie-slim\nCOPY servers.js /\n',
     'servers.js': SERVERS,
     'compose.yaml': composeWith(await address('node1')),
   });

@@ -42,7 +42,7 @@ services:
     expose: [6379]
     volumes: [cache:/data]
   web:
-    image: node:24-trixie-slim
+    image: node:26-trixie-slim
     command: [node, /web.js]
     environment: {TITLE: "\${TITLE:-first}", BROKEN: "\${BROKEN:-}"}
     volumes: [./web.js:/web.js:ro, ./shared:/shared]
@@ -73,7 +73,7 @@ async function deployBrokenRelease(): Promise<string> {
 }
 
 beforeAll(async () => {
-  await copyImageToMachines('node:24-trixie-slim');
+  await copyImageToMachines('node:26-trixie-slim');
   await write({
     'compose.yaml': composeFile(),
     'image/Dockerfile': DOCKERFILE,

@@ -67,7 +67,7 @@ async function change(args: string[], exitCode = 0) {
 const setVariable = (assignment: string, exitCode = 0) => change(['env', 'set', APP, assignment], exitCode);
 
 beforeAll(async () => {
-  await copyImageToMachines('node:24-trixie-slim');
+  await copyImageToMachines('node:26-trixie-slim');
   // The worker gets an anonymous volume.
   const compose = SHOP_COMPOSE.replace(/(worker\n +volumes: \[)/, '$1/scratch, ');
   await write({ ...SHOP_FILES, 'compose.yaml': compose });

@@ -40,9 +40,9 @@ services:
 const visit = () => site.ask('node3', '/');
 
 beforeAll(async () => {
-  await copyImageToMachines('node:24-trixie-slim');
+  await copyImageToMachines('node:26-trixie-slim');
   await write({
-    Dockerfile: 'FROM node:24-trixie-slim\nCOPY servers.js /\n',
+    Dockerfile: 'FROM node:26-trixie-slim\nCOPY servers.js /\n',
     'servers.js': SERVERS,
     'compose.yaml': COMPOSE,
   });

@@ -175,7 +175,7 @@ describe('watchContainers', () => {
     const pending = watch.next();
     controller.abort();
     // Other containers on this machine may still produce events before the watch stops.
-    for (let last = await pending; !last.done; ) last = await watch.next();
+    for (let last = await pending; !last.done;) last = await watch.next();
     await new Promise((resolve) => {
       relay.close(resolve);
       for (const one of open) one.destroy();

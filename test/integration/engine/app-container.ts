@@ -54,7 +54,7 @@ export async function startApp(env: Readonly<Record<string, string>> = {}): Prom
   await runCommand('docker', [
     ...['run', '--detach', '--name', name, '--label', `com.docker.compose.project=${project}`],
     ...Object.entries(env).flatMap(([key, value]) => ['--env', `${key}=${value}`]),
-    ...['--entrypoint', 'node', 'node:24-trixie-slim', '-e', SERVER],
+    ...['--entrypoint', 'node', 'node:26-trixie-slim', '-e', SERVER],
   ]);
   // Wait until the signal handler is installed.
   await vi.waitFor(async () => expect(await engine.logs(name, { lines: 1 })).toContain('ready'), 30_000);

@@ -1,6 +1,6 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runReleaseScript } from '../../../src/docker/compose/script-outside.ts';
 import { createGit } from '../../../src/git/git.ts';

@@ -34,18 +34,16 @@ test('the package installs no dependencies and contains no TypeScript sources', 
   expect(files).toContain('dist/licences.txt');
 });
 
-test.each([20, 22, 26])('the installed CLI works with Node.js %i', async (major) => {
-  await expectWorks(prefix, await installNode(major));
+test('the installed CLI works with Node.js 26', async () => {
+  await expectWorks(prefix, await installNode(26));
 });
 
-test.each([16, 18])('the CLI exits with a one-line error on Node.js %i, which is too old', async (major) => {
+test.each([18, 24])('the CLI exits with a one-line error on Node.js %i, which is too old', async (major) => {
   const { exitCode, stdout, stderr } = await runInstalled(prefix, await installNode(major), ['app', 'list']);
   expect({ exitCode, stdout, stderr }).toEqual({
     exitCode: 1,
     stdout: '',
-    stderr: expect.stringMatching(
-      /^covey needs Node 20\.12 or later, and this is [\d.]+: install a newer one$/,
-    ),
+    stderr: expect.stringMatching(/^covey needs Node 26 or later, and this is [\d.]+: install a newer one$/),
   });
 });
 

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import descriptors, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor/index.js';
+import descriptors, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor.js';
 import { describe, expect, test } from 'vitest';
 import { clusterMethods, peerMethods, type RpcMethod } from '../../../src/rpc/proto.ts';
 import { descriptorProblems } from '../../support/strict-descriptors.ts';

@@ -69,7 +69,7 @@ function bodyOf(head: string, rest: string): string | undefined {
     return rest.length < length ? undefined : rest;
   }
   let body = '';
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const line = rest.indexOf('\r\n', at);
     const size = Number.parseInt(rest.slice(at, line), 16);
     if (line < 0 || rest.length < line + 2 + size + 2) return undefined;

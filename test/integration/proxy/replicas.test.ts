@@ -44,7 +44,7 @@ require('node:net').createServer((socket) => socket.end(process.env.HOSTNAME)).l
 const listenWhenReady = () => require('node:fs').existsSync('/tmp/slow') ? setTimeout(listenWhenReady, 20) : listen();
 listenWhenReady();`;
 const service = {
-  image: 'node:24-trixie-slim',
+  image: 'node:26-trixie-slim',
   entrypoint: ['node', '-e', SERVER],
   networks: ['cluster'],
   stop_grace_period: '0s',

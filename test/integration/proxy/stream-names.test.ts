@@ -44,7 +44,7 @@ beforeAll(async () => {
   await run([
     ...['docker', 'run', '--detach', '--name', container, '--network', network],
     ...['--label', `com.docker.compose.project=${project}`],
-    ...['--entrypoint', 'node', 'node:24-trixie-slim', '-e', SERVER],
+    ...['--entrypoint', 'node', 'node:26-trixie-slim', '-e', SERVER],
   ]);
   const members = [{ name: 'n1', address: '192.0.2.7' }];
   const config = renderHaproxy({ node: 'n1', members, apps: [] });

@@ -36,17 +36,17 @@ async function startWithNodeVersion(version: string, platform: string = process.
   return { exitCode, all };
 }
 
-it.each(['20.12.0', '22.0.0', '24.1.0'])('starts with Node %s', async (version) => {
+it.each(['26.0.0', '28.1.0'])('starts with Node %s', async (version) => {
   expect(await startWithNodeVersion(version)).toEqual({ exitCode: 0, all: 'started' });
 });
 
-it.each(['18.20.4', '20.11.1'])('reports that Node %s is too old', async (version) => {
-  const message = `covey needs Node 20.12 or later, and this is ${version}: install a newer one`;
+it.each(['18.20.4', '24.21.0', '25.9.0'])('reports that Node %s is too old', async (version) => {
+  const message = `covey needs Node 26 or later, and this is ${version}: install a newer one`;
   expect(await startWithNodeVersion(version)).toEqual({ exitCode: 1, all: message });
 });
 
 it('warns that native Windows is unsupported, names WSL, and still starts', async () => {
-  const { exitCode, all } = await startWithNodeVersion('24.1.0', 'win32');
+  const { exitCode, all } = await startWithNodeVersion('26.0.0', 'win32');
   expect(exitCode).toBe(0);
   expect(all).toMatch(/does not support native Windows.*WSL/);
   expect(all).toContain('started');

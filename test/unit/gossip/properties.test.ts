@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareStamps, type GossipStamp } from '../../../src/gossip/node-state.ts';
 import { createWorld, type WorldAction } from './world.ts';

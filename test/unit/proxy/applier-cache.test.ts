@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createViewBuilder, type ViewSources, viewOf } from '../../../src/cluster/view.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { CaddyConfig } from '../../../src/proxy/caddy/config-schema.ts';
 import { serializeCaddyConfig } from '../../../src/proxy/caddy/json.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget } from '../../../src/proxy/quarantine.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createServedRoutes } from '../../../src/cluster/served.ts';
 import { createLogger } from '../../../src/lib/logger.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { renderCaddy, renderCaddyApp } from '../../../src/render/caddy.ts';
 import { app, parts, settings } from './caddy-parts.ts';

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import descriptors, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor/index.js';
+import descriptors, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor.js';
 import { describe, expect, test } from 'vitest';
 import { encodeFileDescriptors } from '../../../src/rpc/descriptors.ts';
 import { descriptorProblems } from '../../support/strict-descriptors.ts';

@@ -38,3 +38,9 @@ it('names the field that is set in a oneof, as proto-loader does', () => {
   expect(request.input).toBe('start');
   expect(request).toEqual(Exec?.requestDeserialize(bytes));
 });
+
+it('decodes a message with text that was cut in the middle of a character', () => {
+  const bytes = healthMethods.Check.requestSerialize({ service: 'ok 😀'.slice(0, -1) });
+  const { Check } = healthMethods as unknown as ServiceDefinition;
+  expect(Check?.requestDeserialize(bytes).service).toMatch(/^ok \ufffd+$/);
+});

@@ -1,5 +1,5 @@
 import { Metadata, status } from '@grpc/grpc-js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CoveyError, type ErrorCode } from '../../../src/lib/errors.ts';
 import { fromServiceError, toGrpcStatus } from '../../../src/rpc/status.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createExtentReader, type Extent } from '../../../src/volumes/transfer/estimate.ts';
 

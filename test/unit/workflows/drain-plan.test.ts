@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GIB } from '../../../src/lib/bytes.ts';
 import { planDrain } from '../../../src/workflows/drain-plan.ts';

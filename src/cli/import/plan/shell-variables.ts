@@ -67,7 +67,7 @@ function solve(
   const parts = text.split('\0');
   const matchesOf = (wildcard: string) => {
     const source = parts.map((part, index) => {
-      if (index % 2 === 0) return part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+      if (index % 2 === 0) return RegExp.escape(part);
       const isRepeated = parts.some((other, at) => at < index && at % 2 === 1 && other === part);
       return isRepeated ? `\\k<${part}>` : `(?<${part}>${wildcard})`;
     });

@@ -62,7 +62,7 @@ export async function* readSourceFile(
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
     const handle = await open(pathOnDisk(root, path), flags);
     try {
-      for (let left = stats.size; left > 0; ) {
+      for (let left = stats.size; left > 0;) {
         const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(left, CHUNK_BYTES)));
         if (bytesRead === 0) throw sourceChangedError(path);
         left -= bytesRead;

@@ -31,7 +31,7 @@ export async function createSourceView(
   const root = posix.join(above, PADDING, 'covey-source');
   const home = posix.join(scratch, 'home');
   await mirror(source.root, root, source.replaced);
-  const ancestor = new RegExp(`${above.replace(/[^\w/]/g, '\\$&')}(?:/_(?=/|$))*(?:/covey-source)?`, 'g');
+  const ancestor = new RegExp(`${RegExp.escape(above)}(?:/_(?=/|$))*(?:/covey-source)?`, 'g');
   const isWithin = (dir: string, path: string) => path === dir || path.startsWith(`${dir}/`);
   return {
     root,

@@ -10,8 +10,7 @@ import { type NotificationChannel, receiverNameOf } from './queue.ts';
 
 /** An entry of the `webhooks` setting, or the reason why it is disabled. */
 export type Webhook =
-  | { channel: NotificationChannel; filter: ClusterEventFilter }
-  | { name: string; error: CoveyError };
+  { channel: NotificationChannel; filter: ClusterEventFilter } | { name: string; error: CoveyError };
 
 /**
  * Returns a function that loads the webhooks. One that cannot be loaded is disabled, so that the peer

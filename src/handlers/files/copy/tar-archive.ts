@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { on } from 'node:events';
 import type { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import tar from 'tar-stream';
 import { CoveyError } from '../../../lib/errors.ts';
 import {
@@ -18,8 +19,8 @@ import {
 import { joinSentences } from '../../../lib/output-block.ts';
 import { unlessAborted } from '../../../lib/unless-aborted.ts';
 
-/** The library's types omit the extended header. */
-type TarHeader = tar.Headers & { pax?: Record<string, string> | null };
+/** The library has no type for the extended header. */
+type TarHeader = tar.Header & { pax?: Record<string, string> | null };
 
 const TAR_TYPES = { FILE: 'file', DIRECTORY: 'directory', SYMLINK: 'symlink', HARD_LINK: 'link' } as const;
 
@@ -82,7 +83,7 @@ function namesInArchive(path: string): ByteString[] {
 }
 
 function entryOfHeader(header: TarHeader, rootDepth: number): TreeEntry {
-  const { name, type, mode = 0, size = 0, mtime, pax } = header;
+  const { name, type, mode, size, mtime, pax } = header;
   const kind = KINDS_BY_TAR_TYPE.get(type) ?? 'SPECIAL';
   const relativePath = (path: string) => namesInArchive(path).slice(rootDepth).join('/');
   const linkName = header.linkname ?? '';
@@ -93,12 +94,13 @@ function entryOfHeader(header: TarHeader, rootDepth: number): TreeEntry {
     uid: Number(pax?.uid ?? header.uid),
     gid: Number(pax?.gid ?? header.gid),
     size: kind === 'FILE' ? size : 0,
-    modifiedAt: mtime?.getTime() ?? 0,
+    modifiedAt: mtime.getTime(),
     linkTarget: kind === 'HARD_LINK' ? relativePath(linkName) : toByteString(linkName),
   };
 }
 
 const BLOCK_BYTES = 512;
+const END_BYTES = 2 * BLOCK_BYTES;
 
 /**
  * Converts entries to an archive for Docker. Their paths are relative to `base` in the archive.
@@ -113,26 +115,28 @@ export async function* treeToTar(
     if (Buffer.isBuffer(item)) {
       yield item;
     } else {
-      yield Buffer.concat([Buffer.alloc(padding), encodeHeader(item, base)]);
+      yield Buffer.concat([Buffer.alloc(padding), await encodeHeader(item, base)]);
       padding = (BLOCK_BYTES - (item.size % BLOCK_BYTES)) % BLOCK_BYTES;
     }
   }
-  yield Buffer.alloc(padding + 2 * BLOCK_BYTES);
+  yield Buffer.alloc(padding + END_BYTES);
 }
 
-function encodeHeader(entry: TreeEntry, base: ByteString): Buffer {
+async function encodeHeader(entry: TreeEntry, base: ByteString): Promise<Buffer> {
   const { kind, mode, size, uid, gid, modifiedAt, linkTarget } = entry;
   if (kind === 'SPECIAL') throw new CoveyError('internal', 'A special file cannot be sent to Docker.');
-  const header: TarHeader = {
+  const header = {
     name: toDockerPath(appendPath(base, entry.path)),
     type: TAR_TYPES[kind],
     mode,
-    size,
     linkname: toDockerPath(kind === 'HARD_LINK' ? appendPath(base, linkTarget) : linkTarget),
-    // The library cuts off larger numbers in the plain header: 8 GiB, and ID 262143.
+    // These take precedence over the plain header, in which the library cuts off an ID above 262143.
     pax: { size: `${size}`, uid: `${uid}`, gid: `${gid}`, mtime: `${Math.floor(modifiedAt / 1000)}` },
   };
+  // The library writes only complete archives, so this one has an empty file, and its end is dropped.
   const pack = tar.pack();
-  pack.entry(header);
-  return pack.read() as Buffer;
+  pack.entry(header, '');
+  pack.finalize();
+  const archive = await buffer(pack as AsyncIterable<Buffer>);
+  return archive.subarray(0, -END_BYTES);
 }

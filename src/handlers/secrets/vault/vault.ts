@@ -171,7 +171,7 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Se
   }
 
   const find: Vault['find'] = async (secretId, signal) => {
-    for (let seen = 0; ; ) {
+    for (let seen = 0; ;) {
       const entry = await kv.get(keyOf(secretId), { signal, consistent: true });
       const stored = entry && (await readComplete(entry, signal));
       if (entry === undefined || stored !== undefined) return stored;

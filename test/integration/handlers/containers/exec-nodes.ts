@@ -71,7 +71,7 @@ export async function collectOutput(outputs: AsyncIterable<ExecOutput>) {
 
 /** Reads the output until stdout contains `expected`. */
 export async function readUntil(outputs: AsyncGenerator<ExecOutput>, expected: string): Promise<void> {
-  for (let seen = ''; !seen.includes(expected); ) {
+  for (let seen = ''; !seen.includes(expected);) {
     const { value, done } = await outputs.next();
     if (done) throw new Error(`it ended after ${seen}`);
     seen += value.stdout ?? '';

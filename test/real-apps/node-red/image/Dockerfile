@@ -1,5 +1,5 @@
 # Substitute for nodered/node-red, with its user, data directory and health check interval.
-FROM node:24-trixie-slim
+FROM node:26-trixie-slim
 WORKDIR /usr/src/node-red
 # The official Node.js image already has a user 1000, and the lab's substitute does not.
 RUN npm install --omit=dev --omit=optional --no-audit --no-fund --no-update-notifier node-red@5.0.7 \

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ClusterCallName } from '../../../../src/access/rules.ts';
 import { ACCESS_RULES } from '../../../support/access-rules.ts';

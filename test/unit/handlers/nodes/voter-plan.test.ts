@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import type { Member } from '../../../../src/consul/members.ts';
 import { detectLostServer } from '../../../../src/handlers/nodes/feature.ts';

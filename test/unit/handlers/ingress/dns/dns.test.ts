@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { chooseAddresses } from '../../../../../src/handlers/ingress/dns/addresses.ts';
 import { dnsIfLost, dnsWithdrawal, dnsZoneProblems } from '../../../../../src/handlers/ingress/dns/report.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { bucketAt, USAGE_RANGES } from '../../../../../src/handlers/metrics/usage/ranges.ts';
 import { createSeriesStore } from '../../../../../src/handlers/metrics/usage/series-store.ts';
