@@ -230,6 +230,7 @@ function rejectCall(stream: ServerHttp2Stream, { code, details, metadata }: Stat
   stream.on('error', () => undefined);
   // The client may have reset the stream already. Responding would throw and crash the peer.
   if (stream.destroyed || stream.closed) return;
+  // Node.js resets an unread stream once the response is sent. Closing it here would discard the response.
   stream.respond(
     {
       ':status': 200,
@@ -240,8 +241,6 @@ function rejectCall(stream: ServerHttp2Stream, { code, details, metadata }: Stat
     },
     { endStream: true },
   );
-  // Otherwise the stream would stay open for as long as the client keeps sending.
-  stream.close(constants.NGHTTP2_NO_ERROR);
 }
 
 /** Returns the HTTP/2 server behind a connection injector, which grpc-js does not expose. */
