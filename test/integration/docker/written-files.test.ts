@@ -1,3 +1,4 @@
+import type { Dirent } from 'node:fs';
 import {
   chmod,
   cp,
@@ -69,11 +70,17 @@ const pin = (volumes: object[]) =>
 
 const remove = (past: string[] = []) => removeOldReleaseDirs(root, 'app', { keep: '', past }, signal);
 
+/** A recursive `readdir` would follow symlinks. */
+async function listFiles(directory: string): Promise<Dirent[]> {
+  const lists = (await readdir(directory, { withFileTypes: true })).map(async (entry) =>
+    entry.isDirectory() ? await listFiles(path.join(directory, entry.name)) : [entry],
+  );
+  return (await Promise.all(lists)).flat();
+}
+
 /** Maps the path of each file in a directory to its content, or to `-> TARGET` for a symlink. */
 async function content(of: string): Promise<Record<string, string>> {
-  const entries = await readdir(of, { recursive: true, withFileTypes: true });
-  const files = entries.filter((entry) => !entry.isDirectory());
-  const read = files.map(async (entry) => {
+  const read = (await listFiles(of)).map(async (entry) => {
     const file = path.join(entry.parentPath, entry.name);
     const text = entry.isSymbolicLink() ? `-> ${await readlink(file)}` : await readFile(file, 'utf8');
     return [path.relative(of, file), text];
