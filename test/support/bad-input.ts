@@ -18,7 +18,11 @@ const CONCURRENT_CONNECTIONS = 25;
  * Returns the same malformed inputs on every run: the valid messages truncated, with wrong bytes,
  * repeated and oversized, and random bytes.
  */
-export function badInputs(valid: readonly Buffer[], count: number, maxBytes = OVERSIZED_BYTES): Buffer[] {
+export async function badInputs(
+  valid: readonly Buffer[],
+  count: number,
+  maxBytes = OVERSIZED_BYTES,
+): Promise<Buffer[]> {
   const cut = fc.constantFrom(...valid).chain((bytes) => {
     return fc.record({ bytes: fc.constant(bytes), at: fc.nat(bytes.length - 1) });
   });
@@ -41,7 +45,7 @@ export function badInputs(valid: readonly Buffer[], count: number, maxBytes = OV
     { arbitrary: noise, weight: 2 },
     { arbitrary: oversized, weight: 1 },
   );
-  return [...valid, ...fc.sample(any, { seed: SEED, numRuns: count, unbiased: true })];
+  return [...valid, ...(await fc.sample(any, { seed: SEED, numRuns: count, unbiased: true }))];
 }
 
 /** Opens a connection to a listener that the test has started. */

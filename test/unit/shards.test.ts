@@ -6,8 +6,8 @@ const allShards = (count: number) => Array.from({ length: count }, (_, at) => ({
 const durations = fc.dictionary(fc.stringMatching(/^[a-z]{1,6}$/), fc.integer({ min: 1, max: 900 }));
 const counts = fc.integer({ min: 1, max: 20 });
 
-it('every file runs in exactly one shard, in whatever order the files are listed', () => {
-  fc.assert(
+it('every file runs in exactly one shard, in whatever order the files are listed', async () => {
+  await fc.assert(
     fc.property(durations, counts, (seconds, count) => {
       const entries = Object.entries(seconds);
       const files = allShards(count).flatMap(
@@ -18,8 +18,8 @@ it('every file runs in exactly one shard, in whatever order the files are listed
   );
 });
 
-it('two shards differ by no more than the longest file', () => {
-  fc.assert(
+it('two shards differ by no more than the longest file', async () => {
+  await fc.assert(
     fc.property(durations, counts, (seconds, count) => {
       const byFile = new Map(Object.entries(seconds));
       const totals = allShards(count).map((shard) => filesOfShard(byFile, shard).seconds);

@@ -49,7 +49,7 @@ it.each([
   ['dns', [streamEncode(QUERY)]],
   ['grpc', [http2Request({ ':path': '/a.B/C', 'content-type': 'application/grpc' }, Buffer.alloc(5))]],
 ] as const)('Consul keeps serving after bad input on its TCP port %s', async (name, valid) => {
-  const inputs = badInputs(valid, 60);
+  const inputs = await badInputs(valid, 60);
   expect(await sendAll(dialLoopback(ports[name]), inputs)).toBe(inputs.length);
   await expectStillServing();
 });
@@ -62,6 +62,6 @@ it.each([
   const socket = createSocket('udp4');
   onTestFinished(() => void socket.close());
   const send = promisify<Buffer, number, string, unknown>(socket.send.bind(socket));
-  for (const input of badInputs(valid, 200, 30_000)) await send(input, ports[name], '127.0.0.1');
+  for (const input of await badInputs(valid, 200, 30_000)) await send(input, ports[name], '127.0.0.1');
   await expectStillServing();
 });

@@ -56,7 +56,7 @@ it('reports an invalid commit, SSH key directory or checkout', async () => {
 
 it('assertBranch accepts no name that git rejects', async () => {
   const characters = fc.constantFrom(...'ab.-/@{~^:?*[\\ é', '\u0001', '..', '.lock', '@{', 'HEAD');
-  const names = fc.sample(fc.string({ unit: characters, minLength: 1, maxLength: 6 }), 150);
+  const names = await fc.sample(fc.string({ unit: characters, minLength: 1, maxLength: 6 }), 150);
   for (const name of names) {
     const isAccepted = (() => {
       try {

@@ -55,7 +55,7 @@ const HOST = 'Host: localhost';
 const signal = AbortSignal.timeout(600_000);
 
 async function sendBadInput(dial: Dial, valid: readonly Buffer[], count = 120): Promise<void> {
-  const inputs = badInputs(valid, count);
+  const inputs = await badInputs(valid, count);
   expect(await sendAll(dial, inputs)).toBe(inputs.length);
 }
 
@@ -220,7 +220,7 @@ it('the DNS port keeps serving after bad input', async () => {
   // Decoding turns each byte that is not UTF-8 into three, so this name outgrows the DNS limits.
   const longest = query(Array(4).fill('a'.repeat(61)).join('.'));
   const notUtf8 = Buffer.from(longest.map((byte) => (byte === 0x61 ? 0xff : byte)));
-  const inputs = badInputs([query('shop-web-1'), query('.'), longest, notUtf8], 600, 30_000);
+  const inputs = await badInputs([query('shop-web-1'), query('.'), longest, notUtf8], 600, 30_000);
   for (const [index, input] of inputs.entries()) {
     await send(input, port, '127.0.0.1');
     // Waiting for a response also keeps the receive buffer from overflowing.

@@ -103,7 +103,7 @@ it.each(Object.entries(settingsVariants))(
   async (_, settings) => {
     const change = fc.record({ app: fc.nat(7), kind: fc.integer({ min: -1, max: sites.length - 1 }) });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 8 }),
         async (steps) => {
           const { adapt } = createCaddyfileAdapter(adaptInCaddy);

@@ -186,7 +186,7 @@ describe('wrong, truncated, repeated and oversized input', () => {
         : [Buffer.alloc(0)];
       const payloads = [443, 1443].includes(port) ? [await clientHello(HOST)] : requests;
       const valid = headers.flatMap((header) => payloads.map((each) => Buffer.concat([header, each])));
-      const inputs = badInputs(valid, 120);
+      const inputs = await badInputs(valid, 120);
       expect(await sendAll(dialLoopback(await node.port(port)), inputs)).toBe(inputs.length);
       await expectStillServing();
     },
@@ -194,7 +194,7 @@ describe('wrong, truncated, repeated and oversized input', () => {
 
   it('on the port that resumes held connections leaves the node serving', async () => {
     const valid = requests.map((each) => Buffer.concat([proxyHeader(), each]));
-    const inputs = badInputs(valid, 120);
+    const inputs = await badInputs(valid, 120);
     expect(await sendAll(dialLoopback(await node.port(RESUME_PORT)), inputs)).toBe(inputs.length);
     expect(await exchange(RESUME_PORT, proxyHeader(), GET)).toMatch(/^HTTP\/1.1 200/);
     await expectStillServing();
@@ -204,7 +204,7 @@ describe('wrong, truncated, repeated and oversized input', () => {
     const options = { host: '127.0.0.1', port: await node.port(443), servername: HOST };
     const dial: Dial = (onReady) =>
       connectTls({ ...options, ALPNProtocols: [protocol], rejectUnauthorized: false }, onReady);
-    const inputs = badInputs(requests, 60);
+    const inputs = await badInputs(requests, 60);
     expect(await sendAll(dial, inputs)).toBe(inputs.length);
     await expectStillServing();
   });

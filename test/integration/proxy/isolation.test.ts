@@ -85,7 +85,7 @@ it("an arbitrary change to one app's record does not affect the live configurati
   expect(alone).toMatchObject({ sections: { length: 3 }, rules: { length: 1 } });
   expect(before.get('alpha_master.11111')).toMatchObject({ response: 'alpha', sections: { length: 3 } });
 
-  for (const { app, record, maintenance } of fc.sample(mutatedApp, { numRuns: 30, seed: 1 })) {
+  for (const { app, record, maintenance } of await fc.sample(mutatedApp, { numRuns: 30, seed: 1 })) {
     const label = JSON.stringify({ app, record, maintenance });
     const quarantined = await applier.apply(
       viewOfRecords(new Map(apps).set(app, record), maintenance ? [app] : []),

@@ -40,8 +40,8 @@ const anOperation = fc.record({
 });
 
 describe('the history of an app', () => {
-  it('stays within its limits, is ordered by end time, and survives formatting and parsing', () => {
-    fc.assert(
+  it('stays within its limits, is ordered by end time, and survives formatting and parsing', async () => {
+    await fc.assert(
       fc.property(fc.array(anOperation, { minLength: 1, maxLength: 60 }), (operations) => {
         let history: PastOperation[] = [];
         for (const [at, each] of operations.entries()) {
@@ -170,8 +170,8 @@ it('newestOperations returns the newest operations, oldest first', () => {
   expect(ids(newestOperations(all, 2))).toEqual(['b', 'c']);
 });
 
-it('retains the histories of all existing apps and of the 50 newest destroyed apps', () => {
-  fc.assert(
+it('retains the histories of all existing apps and of the 50 newest destroyed apps', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.nat(), { maxLength: 120 }), fc.nat(120), (indexes, existingCount) => {
       const all = indexes.map((index) => ({ app: `a${index}`, index }));
       const apps = new Set(all.slice(0, existingCount).map(({ app }) => app));

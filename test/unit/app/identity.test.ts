@@ -53,8 +53,8 @@ describe('identify', () => {
     );
   });
 
-  it('always derives a valid compose project name', () => {
-    fc.assert(
+  it('always derives a valid compose project name', async () => {
+    await fc.assert(
       fc.property(fc.webUrl({ withQueryParameters: true }), fc.string({ minLength: 1 }), (url, branch) => {
         fc.pre(branch.trim() !== '' && new URL(url).pathname.replace(/\//g, '') !== '');
         const { name, project } = identify(url, branch);

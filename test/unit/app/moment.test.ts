@@ -54,8 +54,8 @@ it.each([
   );
 });
 
-it('parses any ISO 8601 time', () => {
-  fc.assert(
+it('parses any ISO 8601 time', async () => {
+  await fc.assert(
     fc.property(fc.date({ min: new Date(0), max: new Date('2200-01-01'), noInvalidDate: true }), (date) => {
       expect(Math.floor(parseMoment(date.toISOString(), NOW) / 1000)).toBe(date.getTime());
     }),

@@ -44,8 +44,8 @@ describe('parseRecord', () => {
     expect(() => parseRecord('x', value)).toThrow(message);
   });
 
-  it('parses any record that formatRecord writes, regardless of its strings', () => {
-    fc.assert(
+  it('parses any record that formatRecord writes, regardless of its strings', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.array(fc.string()), (caddyfile, domains) => {
         const record = parseRecord('x', JSON.stringify({ ...minimal, caddyfile, domains }));
         expect(parseRecord('x', formatRecord(record))).toEqual(record);

@@ -56,9 +56,9 @@ describe('the list of releases', () => {
     expect(ids(firstList({ commit: undefined }))).toEqual(['new']);
   });
 
-  it('has each release once, the current one last, and at most ten', () => {
+  it('has each release once, the current one last, and at most ten', async () => {
     const order = fc.array(fc.constantFrom(...'abcdefghijklmno'), { minLength: 1, maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(order, (names) => {
         const releases = names.reduce<PastRelease[]>((all, id) => deployed(all, id), []);
         expect(new Set(ids(releases)).size).toBe(releases.length);
@@ -70,9 +70,9 @@ describe('the list of releases', () => {
     );
   });
 
-  it('retains exactly the past releases that retainedReleases predicts', () => {
+  it('retains exactly the past releases that retainedReleases predicts', async () => {
     const some = fc.tuple(fc.constantFrom('v1', 'v2'), fc.constantFrom('n1', 'n2'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(some, { minLength: 1, maxLength: 30 }), (all) => {
         let releases: PastRelease[] = [];
         for (const [at, [commit, master]] of all.entries()) {

@@ -19,7 +19,7 @@ const itemsOf = (entries: readonly KvEntry[]) =>
 const responseOf = (entries: readonly KvEntry[]) => Buffer.from(JSON.stringify(itemsOf(entries)));
 
 describe('createKvListParser', () => {
-  test('returns the entries of each response, whatever the previous responses were', () => {
+  test('returns the entries of each response, whatever the previous responses were', async () => {
     const anyEntry = fc.record(
       {
         key: fc.constantFrom('a', 'ab', 'b', 'c', 'é', '😀', 'd},{', 'e},{"LockIndex":0', 'f\\'),
@@ -31,7 +31,7 @@ describe('createKvListParser', () => {
       { requiredKeys: ['key', 'value', 'modifyIndex', 'createIndex'] },
     );
     const anyList = fc.uniqueArray(anyEntry, { selector: ({ key }) => key });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyList), fc.boolean(), (lists, isSorted) => {
         const parse = createKvListParser();
         for (const list of lists) {
@@ -42,9 +42,9 @@ describe('createKvListParser', () => {
     );
   });
 
-  test('returns the entries of long responses after entries were changed, added or deleted', () => {
+  test('returns the entries of long responses after entries were changed, added or deleted', async () => {
     const anyEdit = fc.tuple(fc.nat(199), fc.constantFrom(undefined, 'one', 'two', 'longer'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(anyEdit, { maxLength: 3 })), (rounds) => {
         const parse = createKvListParser();
         const values: (string | undefined)[] = Array.from({ length: 200 }, (_, at) =>

@@ -216,8 +216,8 @@ describe('a service.json', () => {
     });
   });
 
-  it('with arbitrary JSON gives either a definition with a name or an invalid error', () => {
-    fc.assert(
+  it('with arbitrary JSON gives either a definition with a name or an invalid error', async () => {
+    await fc.assert(
       fc.property(fc.json(), (text) => {
         try {
           expect(parseServiceJson(text).name).not.toBe('');

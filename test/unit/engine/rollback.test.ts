@@ -318,7 +318,7 @@ describe('a rollback', () => {
   });
 });
 
-it('every rollback snapshots each volume before it replaces or removes it', () => {
+it('every rollback snapshots each volume before it replaces or removes it', async () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'));
   const cases = fc.record({
     present: names,
@@ -328,7 +328,7 @@ it('every rollback snapshots each volume before it replaces or removes it', () =
     slave: fc.constantFrom(null, 'n2', 'n3'),
     codeOnly: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, (each) => {
       const { steps } = plan(each);
       const kept = steps.findIndex(({ action }) => action.kind === 'snapshot');

@@ -31,8 +31,8 @@ const scenario = fc.record({
   limit: fc.constantFrom(120, 160, 250, 100_000),
 });
 
-test('no deleted entry returns and none is missing, even if messages are lost, late or duplicated', () => {
-  fc.assert(
+test('no deleted entry returns and none is missing, even if messages are lost, late or duplicated', async () => {
+  await fc.assert(
     fc.property(scenario, ({ deeds, limit }) => {
       const world = createWorld({ nodes: 4, limit });
       for (const each of deeds) {
@@ -54,8 +54,8 @@ test('no deleted entry returns and none is missing, even if messages are lost, l
   );
 });
 
-test("all nodes converge on each node's own state once messages arrive", () => {
-  fc.assert(
+test("all nodes converge on each node's own state once messages arrive", async () => {
+  await fc.assert(
     fc.property(scenario, ({ deeds, limit }) => {
       const world = createWorld({ nodes: 4, limit });
       for (const each of deeds) world.perform(each);

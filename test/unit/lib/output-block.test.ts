@@ -41,8 +41,8 @@ it('joinSentences adds missing periods and starts a new line after a block', () 
   );
 });
 
-it('withoutOutput leaves only the sentences, whatever the output is and however it is shortened', () => {
-  fc.assert(
+it('withoutOutput leaves only the sentences, whatever the output is and however it is shortened', async () => {
+  await fc.assert(
     fc.property(outputs, fc.nat(200), (output, limit) => {
       expect(withoutOutput(shortenOutput(failure(output), limit))).toBe(`${CAUSE}\n${UNDONE}`);
     }),
@@ -67,8 +67,8 @@ it('singleLine keeps the sentences and the end of the output', () => {
   expect(singleLine(long, { maxLength: 10 })).toBe('web exited');
 });
 
-it('shortenOutput meets every limit that the sentences allow', () => {
-  fc.assert(
+it('shortenOutput meets every limit that the sentences allow', async () => {
+  await fc.assert(
     fc.property(outputs, fc.nat(100), (output, extra) => {
       const limit = `${CAUSE}\n${UNDONE}`.length + extra;
       expect(shortenOutput(failure(output), limit).length).toBeLessThanOrEqual(limit);

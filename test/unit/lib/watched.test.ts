@@ -51,7 +51,7 @@ it.each<[string, { sets: (number | 'turn')[]; effort?: number; seen: number[] }]
 it('a subscriber receives values in order and always the last one, however slow it is', async () => {
   const gaps = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(gaps, fc.nat({ max: 3 }), async (each, effort) => {
+    fc.property(gaps, fc.nat({ max: 3 }), async (each, effort) => {
       const value = createWatched(0);
       const { seen, end } = subscribe(value, effort);
       for (const [index, gap] of each.entries()) {

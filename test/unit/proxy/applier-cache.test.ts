@@ -116,7 +116,7 @@ function sourcesOf({ apps, swarm }: World, at: number): ViewSources {
 
 it('a long-running peer serves the same as one that restarts for each change, including rejected changes', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(world, { minLength: 1, maxLength: 6 }), async (steps) => {
+    fc.property(fc.array(world, { minLength: 1, maxLength: 6 }), async (steps) => {
       const [one, other] = [node(), node()];
       const running = one.start();
       const view = createViewBuilder();

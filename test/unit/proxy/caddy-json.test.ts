@@ -41,8 +41,8 @@ function withShared(input: CaddyConfig): CaddyConfig {
   return { ...input, apps: { ...input.apps, http: { ...all, servers: Object.fromEntries(servers) } } };
 }
 
-it('produces exactly the output of JSON.stringify, including for cached routes', () => {
-  fc.assert(
+it('produces exactly the output of JSON.stringify, including for cached routes', async () => {
+  await fc.assert(
     fc.property(config, (input) => {
       expect(serializeCaddyConfig(input)).toBe(JSON.stringify(withShared(input)));
       const next = { more: [], ...input };

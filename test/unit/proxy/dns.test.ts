@@ -127,7 +127,7 @@ describe('a datagram that is not a valid query', () => {
         return new Uint8Array(datagram);
       });
     await fc.assert(
-      fc.asyncProperty(fc.oneof(noise, mutated), async (datagram) => {
+      fc.property(fc.oneof(noise, mutated), async (datagram) => {
         await send(datagram);
         await waitForReply();
       }),

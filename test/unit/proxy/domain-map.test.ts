@@ -47,9 +47,9 @@ it('putReachable adds only entries whose backends exist, including "away-" entri
   expect(commands).toEqual([`add map ${path} a.example.com away-node-n1`]);
 });
 
-it('generates commands that turn any live map into the desired one', () => {
+it('generates commands that turn any live map into the desired one', async () => {
   const maps = fc.dictionary(fc.domain(), fc.constantFrom('n1', 'n2', 'n3')).map(map);
-  fc.assert(
+  await fc.assert(
     fc.property(maps, maps, (live, desired) => {
       const now = new Map(live);
       for (const command of domainMapCommands('/m', live, desired)) {

@@ -34,9 +34,9 @@ const anyApp = fc
 
 const anySwarmKey = fc.record({ key: fc.constantFrom('x', 'y'), domains: anyDomains });
 
-it('the domain map after each change equals the one that is rendered from all parts', () => {
+it('the domain map after each change equals the one that is rendered from all parts', async () => {
   const anyChange = fc.tuple(fc.oneof(anyApp, anyApp, anySwarmKey), fc.nat(4));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyChange, { maxLength: 25, size: 'max' }), (changes) => {
       const render = createDomainMapRenderer();
       let live = { haproxy: new Map<string, HaproxyConfigPart>(), hosts: new Map<string, string>() };

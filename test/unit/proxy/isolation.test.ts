@@ -108,7 +108,7 @@ const short = (app: string) => app.split('_', 1)[0] ?? '';
 
 it("leaves the live configuration of other apps unchanged for any mutation of one app's record", async () => {
   await fc.assert(
-    fc.asyncProperty(mutatedApp, async ({ app, record, maintenance }) => {
+    fc.property(mutatedApp, async ({ app, record, maintenance }) => {
       const { live, apply } = node();
       await apply(apps);
       const quarantined = await apply(new Map(apps).set(app, record), maintenance ? [app] : []);

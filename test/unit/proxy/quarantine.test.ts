@@ -153,7 +153,7 @@ describe('applyWithQuarantine', () => {
     const apps = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), text);
     const goodApps = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.constantFrom('x', 'y', 'z'));
     await fc.assert(
-      fc.asyncProperty(apps, goodApps, async (desired, before) => {
+      fc.property(apps, goodApps, async (desired, before) => {
         const { live, quarantined } = await applyWithQuarantine(
           parts(desired),
           new Map(Object.entries(before)),

@@ -86,7 +86,7 @@ describe('throttled routes', () => {
   it('apply the first view immediately, then at most one per second, and delay no change for longer', async () => {
     const gaps = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 30 });
     await fc.assert(
-      fc.asyncProperty(gaps, async (pauses) => {
+      fc.property(gaps, async (pauses) => {
         const { clock, advance, pace: throttle } = setUp();
         const applied: { at: number; generation: number }[] = [];
         const controller = new AbortController();

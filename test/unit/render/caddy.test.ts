@@ -140,13 +140,13 @@ https://a.example.com, https://b.example.com {
 `);
   });
 
-  it("renders an app's section identically regardless of the other apps", () => {
+  it("renders an app's section identically regardless of the other apps", async () => {
     const one = app('a.example.com {\n reverse_proxy c:80\n}', { name: 'one' });
     const alone = renderCaddyApp(one, settings);
     const part = alone.slice(alone.indexOf('# app'));
     const labels = fc.stringMatching(/^[b-z]{1,8}$/);
     const body = fc.constantFrom('respond x', 'proxy / c:80', 'redir https://x', '', 'tls internal\nlog');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(labels, body), { maxLength: 5 }), (others) => {
         const apps = others.map(([name, lines]) => app(`http://${name}, ${name} {\n${lines}\n}`, { name }));
         expect(renderCaddy({ node: 'node1', apps: [...apps, one], settings })).toContain(part);

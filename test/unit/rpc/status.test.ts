@@ -41,8 +41,8 @@ describe('a CoveyError sent over gRPC', () => {
     expect(fromServiceError(received(sent), 'node2').reason).toBe('missing-secret');
   });
 
-  test('retains any text in its message and hint', () => {
-    fc.assert(
+  test('retains any text in its message and hint', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary' }), (message, hint) => {
         const sent = toGrpcStatus(new CoveyError('failed', message, { hint }));
         // grpc-js encodes the details like this, and throws if they cannot be encoded.

@@ -279,7 +279,7 @@ it('keeps serving after wrong, truncated, repeated and oversized requests', asyn
   const valid = ['Create', 'Mount', 'Get', 'List'].map((name) =>
     httpRequest(`POST /VolumeDriver.${name}`, ['Host: plugin'], '{"Name":"data","Opts":{},"ID":"1"}'),
   );
-  const inputs = badInputs(valid, 120);
+  const inputs = await badInputs(valid, 120);
   const socketPath = path.join(directory, `${NAME}.sock`);
   expect(await sendAll((onReady) => connect(socketPath, onReady), inputs)).toBe(inputs.length);
   expect(await call('VolumeDriver.Create', { Name: 'after' })).toMatchObject({ status: 200 });

@@ -163,8 +163,8 @@ const isCompletePlain = ({ kind, subvolume }: RetentionCandidate) => subvolume.r
 const ageOf = ({ at: createdAt }: RetentionCandidate, now = NOW) => now - (createdAt ?? Number.NaN) / 1000;
 
 describe('snapshot retention for arbitrary snapshots and patterns', () => {
-  it('retains the newest snapshot and the protected ones', () => {
-    always((scenario) => {
+  it('retains the newest snapshot and the protected ones', async () => {
+    await always((scenario) => {
       const { removed, isProtected } = run(scenario);
       const newest = newestSnapshotOf(scenario.snapshots.filter(({ subvolume }) => subvolume.readonly));
       if (newest) expect(removed.has(newest.name)).toBe(false);
@@ -172,8 +172,8 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
     });
   });
 
-  it('expires only complete, dated snapshots that are plain or sent markers, each once', () => {
-    always((scenario) => {
+  it('expires only complete, dated snapshots that are plain or sent markers, each once', async () => {
+    await always((scenario) => {
       const listed = selectExpiredSnapshots(scenario.snapshots, 'db', {
         ages: scenario.ages,
         now: NOW,
@@ -188,23 +188,23 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
     });
   });
 
-  it('a second purge removes nothing', () => {
-    always((scenario) => {
+  it('a second purge removes nothing', async () => {
+    await always((scenario) => {
       const { removed } = run(scenario);
       const remaining = scenario.snapshots.filter(({ name }) => !removed.has(name));
       expect([...run(scenario, NOW, remaining).removed]).toEqual([]);
     });
   });
 
-  it('an expired snapshot is still expired at any later time', () => {
-    always((scenario) => {
+  it('an expired snapshot is still expired at any later time', async () => {
+    await always((scenario) => {
       const later = run(scenario, NOW + scenario.later).removed;
       for (const name of run(scenario).removed) expect(later.has(name)).toBe(true);
     });
   });
 
-  it('retains everything younger than the first age, and only exempt plain snapshots older than the last', () => {
-    always((scenario) => {
+  it('retains everything younger than the first age, and only exempt plain snapshots older than the last', async () => {
+    await always((scenario) => {
       const { removed, isProtected } = run(scenario);
       const [shortest = 0] = scenario.ages;
       const longest = scenario.ages.at(-1) ?? 0;
@@ -217,8 +217,8 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
     });
   });
 
-  it('retains exactly the oldest plain snapshot of each period if the periods nest', () => {
-    always(({ snapshots: all }) => {
+  it('retains exactly the oldest plain snapshot of each period if the periods nest', async () => {
+    await always(({ snapshots: all }) => {
       const newest = newestSnapshotOf(all.filter(isCompletePlain));
       const plain = all.filter((each) => isCompletePlain(each) && each !== newest);
       const removed = new Set(
@@ -237,8 +237,8 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
     });
   });
 
-  it('leaves no period within the ages empty that had a snapshot', () => {
-    always((scenario) => {
+  it('leaves no period within the ages empty that had a snapshot', async () => {
+    await always((scenario) => {
       const { removed } = run(scenario);
       const completePlain = scenario.snapshots.filter(isCompletePlain);
       scenario.ages.slice(0, -1).forEach((period, index) => {

@@ -46,9 +46,9 @@ describe('parseSnapshotName', () => {
     'db@2026-03-04T05:06:07.123456@a\nb',
   ])('returns null for %j', (name) => expect(parseSnapshotName(name)).toBeNull());
 
-  it('parses the names that it formats, and they sort in date order', () => {
+  it('parses the names that it formats, and they sort in date order', async () => {
     const stamps = fc.integer({ min: 0, max: at('2200-01-01T00:00:00Z') });
-    fc.assert(
+    await fc.assert(
       fc.property(stamps, stamps, (a, b) => {
         expect(parseSnapshotStamp(formatSnapshotStamp(a))).toBe(a);
         expect(parseSnapshotName(formatSnapshotName('db', a))).toMatchObject({
@@ -67,9 +67,9 @@ describe('parseSnapshotName', () => {
     );
   });
 
-  it('never throws for any text', () => {
-    fc.assert(fc.property(fc.string(), (text) => void parseSnapshotName(text)));
-    fc.assert(fc.property(fc.string(), (text) => void parseSnapshotName(`v@${text}`)));
+  it('never throws for any text', async () => {
+    await fc.assert(fc.property(fc.string(), (text) => void parseSnapshotName(text)));
+    await fc.assert(fc.property(fc.string(), (text) => void parseSnapshotName(`v@${text}`)));
   });
 });
 

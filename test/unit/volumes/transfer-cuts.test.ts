@@ -67,11 +67,11 @@ describe('cut points of a volume', () => {
     expect(find(specs, 4, sinceFileEnd)).toEqual({ total: 6 + 4, cuts: [] });
   });
 
-  it('produces about ten ordered parts, none smaller than the minimum', () => {
+  it('produces about ten ordered parts, none smaller than the minimum', async () => {
     const files = fc.array(fc.tuple(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 8 })), {
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(files, fc.integer({ min: 1, max: 50 }), (sizes, minPartMib) => {
         const specs = sizes.flatMap(([count, mib], index) =>
           Array.from({ length: count }, (): ExtentSpec => [257 + index, mib]),

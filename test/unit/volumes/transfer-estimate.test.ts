@@ -11,8 +11,8 @@ inode 261 file offset 0 len 5 disk start 0 offset 0 gen 9 flags COMPRESS|INLINE 
 transid marker was 11
 `;
 
-it('parses extents from chunks of any size, and classifies them as data, preallocated or holes', () => {
-  fc.assert(
+it('parses extents from chunks of any size, and classifies them as data, preallocated or holes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(OUTPUT.length)), (cuts) => {
       const extents: Extent[] = [];
       const read = createExtentReader((extent) => extents.push(extent));

@@ -53,8 +53,8 @@ function decode(chunks: Iterable<Buffer>): unknown[] {
 }
 
 describe('transfer frames', () => {
-  it('are parsed the same however the bytes are split', () => {
-    fc.assert(
+  it('are parsed the same however the bytes are split', async () => {
+    await fc.assert(
       fc.property(
         fc.array(item),
         fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),

@@ -178,11 +178,11 @@ describe('planDrain rejects', () => {
   });
 });
 
-it('for any cluster, no app stays on the node, no node has both roles, and no dead node gets an app', () => {
+it('for any cluster, no app stays on the node, no node has both roles, and no dead node gets an app', async () => {
   const names = ['n1', 'n2', 'n3', 'n4'];
   const anApp = fc.record({ master: fc.constantFrom(...names), slave: fc.constantFrom('', ...names) });
   const states = fc.array(fc.constantFrom('alive', 'failed'), { minLength: 2, maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anApp, { maxLength: 30 }),
       states,

@@ -61,7 +61,7 @@ it.each<[NamedApp[], string[]]>([
   expect([...shortestNames(apps).values()]).toEqual(expected);
 });
 
-it('the shortest name of an app always resolves to that app alone', () => {
+it('the shortest name of an app always resolves to that app alone', async () => {
   const word = fc.constantFrom('a', 'b', 'a_b', 'a.b', 'b_a', 'a.12345');
   const app = fc
     .tuple(fc.constantFrom('x', 'y'), word, word, fc.boolean())
@@ -69,7 +69,7 @@ it('the shortest name of an app always resolves to that app alone', () => {
       const repo = `https://h/${group}/${name}`;
       return { name: identify(repo, branch).name, repo, trial: isPreview ? { of: 'other' } : null };
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(app, { selector: ({ name }) => name }), (apps) => {
       for (const [name, short] of shortestNames(apps)) expect(matchName(short, apps)).toEqual([name]);
     }),

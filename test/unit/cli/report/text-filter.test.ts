@@ -50,8 +50,8 @@ it('omits quoted output even if it consists of phrases and names', () => {
   expect(filter(singleLine(message))).toBe('shop exited with status 1. …');
 });
 
-it('omits any generated value that is inserted into a message', () => {
-  fc.assert(
+it('omits any generated value that is inserted into a message', async () => {
+  await fc.assert(
     fc.property(fc.stringMatching(/^[!-~]{0,12}[0-9][A-Z][!-~]{0,12}$/), (value) => {
       expect(filter(`The step "${value}" failed on node1.`)).toBe('The step … failed on node1.');
     }),

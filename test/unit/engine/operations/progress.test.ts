@@ -20,7 +20,7 @@ const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 describe('streamMessages', () => {
   it('yields all messages in order, whether they are emitted together or later', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.array(fc.integer())), async (batches) => {
+      fc.property(fc.array(fc.array(fc.integer())), async (batches) => {
         const stream = streamMessages<number>(async (emit) => {
           for (const batch of batches) {
             for (const message of batch) emit(message);

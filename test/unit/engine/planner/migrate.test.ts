@@ -217,8 +217,8 @@ const cases = fc
   .filter(({ source, target }) => source.master !== source.slave && target.master !== target.slave);
 
 describe('every migrate plan', () => {
-  it('only reads the source, and never stops, replaces, removes or undoes anything of it', () => {
-    fc.assert(
+  it('only reads the source, and never stops, replaces, removes or undoes anything of it', async () => {
+    await fc.assert(
       fc.property(cases, (given) => {
         for (const { action, app } of plan(given).steps) {
           const isRead = action.kind === 'keep' || action.kind === 'send';
@@ -232,8 +232,8 @@ describe('every migrate plan', () => {
     );
   });
 
-  it('saves every existing volume before replacing it, and replaces no non-migrable volume', () => {
-    fc.assert(
+  it('saves every existing volume before replacing it, and replaces no non-migrable volume', async () => {
+    await fc.assert(
       fc.property(cases, (given) => {
         const { steps } = plan(given);
         const at = (kind: string) => steps.findIndex(({ action }) => action.kind === kind);
@@ -256,8 +256,8 @@ describe('every migrate plan', () => {
     );
   });
 
-  it("releases the source's lock after the restore, and ends maintenance and drops snapshots after the commit", () => {
-    fc.assert(
+  it("releases the source's lock after the restore, and ends maintenance and drops snapshots after the commit", async () => {
+    await fc.assert(
       fc.property(cases, (given) => {
         const { steps } = plan(given);
         const all = (kind: string) => steps.filter(({ action }) => action.kind === kind);

@@ -39,16 +39,16 @@ describe('every deploy plan', () => {
   const forAllPlans = (predicate: (plan: Plan, each: Case) => void) =>
     fc.assert(fc.property(plans, ({ plan, each }) => predicate(plan, each)));
 
-  it('has unique step IDs that consist of the kind and the node', () => {
-    forAllPlans(({ steps }) => {
+  it('has unique step IDs that consist of the kind and the node', async () => {
+    await forAllPlans(({ steps }) => {
       expect(new Set(steps.map(({ id }) => id)).size).toBe(steps.length);
       for (const { id, node, action } of steps)
         expect(id.replace(/-(first|ready)@/, '@')).toBe(`${action.kind}@${node}`);
     });
   });
 
-  it('marks exactly the steps that follow the commit', () => {
-    forAllPlans(({ steps }) => {
+  it('marks exactly the steps that follow the commit', async () => {
+    await forAllPlans(({ steps }) => {
       const commit = steps.findIndex(({ action }) => action.kind === 'commit');
       expect(steps.map(({ afterCommit }) => afterCommit)).toEqual(steps.map((_, index) => index > commit));
       expect(steps[commit + 1]?.action.kind).toBe('acknowledge');
@@ -56,11 +56,11 @@ describe('every deploy plan', () => {
     });
   });
 
-  it('can undo every step before the commit that stops or writes anything', () => {
+  it('can undo every step before the commit that stops or writes anything', async () => {
     const undoable = stepKinds.flatMap(({ schema, undo }) => (undo ? [schema.shape.kind.value] : []));
     // These steps change nothing that is running or stored.
     const harmless = new Set<ActionKind>(['check', 'health', 'commit', 'send']);
-    forAllPlans(({ steps }) => {
+    await forAllPlans(({ steps }) => {
       const kinds = steps.filter(({ afterCommit }) => !afterCommit).map(({ action }) => action.kind);
       for (const kind of kinds) {
         if (!harmless.has(kind)) expect(undoable).toContain(kind);
@@ -68,8 +68,8 @@ describe('every deploy plan', () => {
     });
   });
 
-  it('builds and validates before it stops anything, and cleans up only after the commit', () => {
-    forAllPlans(({ steps }) => {
+  it('builds and validates before it stops anything, and cleans up only after the commit', async () => {
+    await forAllPlans(({ steps }) => {
       const at = (kind: ActionKind) => steps.findIndex(({ action }) => action.kind === kind);
       if (at('stop') >= 0) {
         expect(at('build')).toBeLessThan(at('stop'));
@@ -81,8 +81,8 @@ describe('every deploy plan', () => {
     });
   });
 
-  it('holds requests directly before the stop, after all slow steps', () => {
-    forAllPlans(({ steps }, { inMaintenance }) => {
+  it('holds requests directly before the stop, after all slow steps', async () => {
+    await forAllPlans(({ steps }, { inMaintenance }) => {
       const kinds = steps.map(({ action }) => action.kind);
       const at = kinds.indexOf('hold');
       expect(kinds.includes('drain')).toBe(at >= 0);
@@ -97,8 +97,8 @@ describe('every deploy plan', () => {
     });
   });
 
-  it('never removes anything that the new record names', () => {
-    forAllPlans(({ steps }, { before, after }) => {
+  it('never removes anything that the new record names', async () => {
+    await forAllPlans(({ steps }, { before, after }) => {
       const retainedNodes = new Set([after.master, after.slave]);
       for (const { node, action } of steps) {
         if (action.kind !== 'clear' || !retainedNodes.has(node)) continue;
@@ -111,8 +111,8 @@ describe('every deploy plan', () => {
     });
   });
 
-  it('has no step on a dead node, except for the requested slave', () => {
-    forAllPlans(({ steps }, { live = [], after, coordinator }) => {
+  it('has no step on a dead node, except for the requested slave', async () => {
+    await forAllPlans(({ steps }, { live = [], after, coordinator }) => {
       for (const { node } of steps) expect([...live, after.slave, coordinator]).toContain(node);
     });
   });

@@ -219,13 +219,13 @@ describe('choosing snapshots', () => {
     unfinished,
   });
 
-  it('by time selects the newest plain snapshot at or before that time', () => {
+  it('by time selects the newest plain snapshot at or before that time', async () => {
     const entry = fc.record({
       at: fc.integer({ min: 0, max: 1_000_000 }),
       label: fc.constantFrom(undefined, 'before-restore'),
       volume: fc.constantFrom('shop_db', 'shop_db2'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entry), fc.option(fc.integer({ min: -1, max: 1_000_001 })), (entries, until) => {
         const names = entries.map(({ at, label, volume }) => formatSnapshotName(volume, at, label));
         const good = entries

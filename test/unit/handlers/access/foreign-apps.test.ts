@@ -55,7 +55,7 @@ test.each(tenantMethods.map((method) => [method.name, method] as const))(
   async (name, { resolvedRequestType, resolvedResponseType }) => {
     if (!resolvedRequestType || !resolvedResponseType) throw new Error(`${name} has no types`);
     const request = requestForApp(resolvedRequestType, { name: ownApp, repo, branch });
-    const property = fc.asyncProperty(messagesOf(resolvedResponseType, valuesFor), async (response) => {
+    const property = fc.property(messagesOf(resolvedResponseType, valuesFor), async (response) => {
       const isStream = clusterService.methods[name]?.responseStream === true;
       const peer = guardedCluster({ [name]: isStream ? [response] : response });
       const seen = JSON.stringify(await callAs('agency', peer, name, request), (field, value) =>

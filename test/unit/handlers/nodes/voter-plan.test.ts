@@ -57,7 +57,7 @@ it.each<[string, string, Traits[]]>([
   expect(change ? `${change.action} ${change.node}` : 'nothing').toBe(expected);
 });
 
-it('any cluster with a majority settles at five voters or fewer, and has a majority after every change', () => {
+it('any cluster with a majority settles at five voters or fewer, and has a majority after every change', async () => {
   const traits = fc
     .tuple(fc.constantFrom<Traits>({}, {}, dead, client), fc.constantFrom('a', 'b', 'c'))
     .map(([kind, zone]) => ({ ...kind, zone }));
@@ -66,7 +66,7 @@ it('any cluster with a majority settles at five voters or fewer, and has a major
     demote: { isServer: false, isHealthy: false },
     remove: { raft: undefined },
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(traits, { maxLength: 12 }), (others) => {
       let nodes = cluster([{ zone: 'a' }, ...others]);
       const seats = () => nodes.filter(({ raft }) => raft).length;

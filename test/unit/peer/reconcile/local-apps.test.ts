@@ -22,7 +22,7 @@ const anyState = fc.record({
 
 it('every app that a pass skips would be settled', async () => {
   let skipped = 0;
-  const check = fc.asyncProperty(anyState, async ({ master, slave, placement, ...onNode }) => {
+  const check = fc.property(anyState, async ({ master, slave, placement, ...onNode }) => {
     const current = view(app('a_b', master, { slave, commit: 'c', volumes: ['ab_data'], ...placement }));
     const deps = loopDeps({
       engine: { containers: async () => onNode.containers },

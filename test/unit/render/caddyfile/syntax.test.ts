@@ -196,8 +196,8 @@ describe('the printer', () => {
     { requiredKeys: ['snippets', 'sites'] },
   ) as fc.Arbitrary<Caddyfile>;
 
-  it('prints any tree so that the parser reads back the same words', () => {
-    fc.assert(
+  it('prints any tree so that the parser reads back the same words', async () => {
+    await fc.assert(
       fc.property(file, (tree) => {
         const printed = printCaddyfile(tree);
         expect(plain(parseCaddyfile(printed))).toEqual(plain(tree));
@@ -206,8 +206,8 @@ describe('the printer', () => {
     );
   });
 
-  it('relies on a parser that throws only CADDYFILE errors, for any input', () => {
-    fc.assert(
+  it('relies on a parser that throws only CADDYFILE errors, for any input', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),

@@ -246,8 +246,8 @@ http://b {
     ),
   );
 
-  it('produces a valid Caddy 2 file with a catch-all handler for any site', () => {
-    fc.assert(
+  it('produces a valid Caddy 2 file with a catch-all handler for any site', async () => {
+    await fc.assert(
       fc.property(fc.array(lines, { maxLength: 8 }), (site) => {
         const printed = printCaddyfile(
           readCaddyfile(`# caddy v1\nhttp://a, https://a {\n${site.join('\n')}\n}`),

@@ -198,8 +198,8 @@ ssh-config-name:
     expect(() => readHaproxy(record)).toThrow(`HAPROXY x.backends.0.${message}`);
   });
 
-  it('rejects any string that contains a line break or a NUL', () => {
-    fc.assert(
+  it('rejects any string that contains a line break or a NUL', async () => {
+    await fc.assert(
       fc.property(
         fc.string(),
         fc.constantFrom('\n', '\r', '\0', '\u2028'),

@@ -30,7 +30,7 @@ describe('validating the HAPROXY of a new commit', () => {
     expect(() => deployed(definition({}, { options: [line] }))).toThrow(error);
   });
 
-  it('rejects the forbidden lines in any quoted or escaped spelling', () => {
+  it('rejects the forbidden lines in any quoted or escaped spelling', async () => {
     const spelled = (word: string, spellings: readonly number[]) =>
       [...word]
         .map((char, at) => {
@@ -43,7 +43,7 @@ describe('validating the HAPROXY of a new commit', () => {
     const lines = forbiddenLines.flatMap(([line]) =>
       /"[^"]*\$/.test(line) ? [] : [splitHaproxyWords(line)],
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...lines),
         fc.array(fc.nat(2), { minLength: 1 }),

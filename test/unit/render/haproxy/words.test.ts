@@ -32,8 +32,8 @@ describe("HAProxy's word syntax", () => {
     expect(() => splitHaproxyWords(text)).toThrow(error);
   });
 
-  it('joins any words into one line without outer white space that splits into the same words', () => {
-    fc.assert(
+  it('joins any words into one line without outer white space that splits into the same words', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string().filter((word) => !word.includes('\0'))), (words) => {
         const line = joinHaproxyWords(words);
         expect(splitHaproxyWords(line)).toEqual(words);

@@ -103,10 +103,10 @@ test('another spelling of an IPv6 address is not drift', () => {
   expect(nextChanges(planZone(settings, records, { addresses: ['::1'], adopt: [] }))).toEqual([]);
 });
 
-test('single changes never empty a set, even if the provider ignores some', () => {
+test('single changes never empty a set, even if the provider ignores some', async () => {
   const all = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
   const rounds = fc.array(fc.record({ addresses: fc.subarray(all), ignored: fc.subarray(all) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.subarray(all, { minLength: 1 }), rounds, (initial, targets) => {
       const values = new Set(initial);
       for (const { addresses, ignored } of targets)

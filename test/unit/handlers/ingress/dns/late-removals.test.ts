@@ -19,9 +19,9 @@ test('a spare address is added only to the endangered record type, and only for 
   expect(withSpareAddresses(serving, state, LATE_REMOVAL_WINDOW_MS)).toEqual(serving);
 });
 
-test('no sequence of updates leaves a set that its unconfirmed removals would empty', () => {
+test('no sequence of updates leaves a set that its unconfirmed removals would empty', async () => {
   const update = fc.record({ serving: fc.subarray(ADDRESSES, { minLength: 1 }), isConfirmed: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(update), (updates) => {
       const state = parseDnsZoneState();
       const delayed = new Set<string>();

@@ -6,7 +6,7 @@ import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../../src/lib/durations.ts'
 
 const START = Date.UTC(2026, 2, 1);
 
-test('each range has the peak of each bucket, whatever the pauses between samples', () => {
+test('each range has the peak of each bucket, whatever the pauses between samples', async () => {
   const pause = fc.oneof(fc.nat(MINUTE_MS), fc.nat(2 * HOUR_MS), fc.nat(8 * DAY_MS));
   const property = fc.property(fc.array(fc.tuple(fc.nat(1_000), pause)), (steps) => {
     let now = START;
@@ -24,7 +24,7 @@ test('each range has the peak of each bucket, whatever the pauses between sample
       expect(store.series('n1', 'cpu', range, now)).toEqual(peaks.toReversed());
     }
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('a clock that is set back discards only the values that are now in the future', () => {

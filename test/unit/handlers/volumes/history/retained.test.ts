@@ -106,7 +106,7 @@ describe('the snapshots that a node fetches', () => {
     expect(toFetch({ ...appWith(), others }, [ago(1)], [ago(5, undefined, 'shop_blog')])).toEqual([]);
   });
 
-  it('never change the set that a failover uses, after any number of them have arrived', () => {
+  it('never change the set that a failover uses, after any number of them have arrived', async () => {
     const volumes = ['shop_a', 'shop_b', 'shop_c'];
     const app = appWith({ volumes, settings: {} });
     const names = fc.uniqueArray(
@@ -119,7 +119,7 @@ describe('the snapshots that a node fetches', () => {
       newestCompleteSet(own.map(assertSnapshotName), volumes)
         .map(({ name }) => name)
         .sort();
-    fc.assert(
+    await fc.assert(
       fc.property(names, names, (own, elsewhere) => {
         const fetched = toFetch(app, own, elsewhere);
         for (let count = 1; count <= fetched.length; count++)
