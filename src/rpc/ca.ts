@@ -1,13 +1,12 @@
-import { DAY_MS } from '../lib/durations.ts';
-import { shellQuote } from '../lib/shell-quote.ts';
-import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import * as x509 from '@peculiar/x509';
+import { DAY_MS } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readIfExists, writeNewFile } from '../lib/files.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
+import * as x509 from '../lib/x509.ts';
 import type { CertificateRole } from './handler.ts';
 import { certificateIdentity } from './tls.ts';
 

@@ -1,7 +1,6 @@
-import 'reflect-metadata';
 import { KeyObject, webcrypto } from 'node:crypto';
-import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '@peculiar/x509';
 import { DAY_MS } from '../../lib/durations.ts';
+import { SubjectAlternativeNameExtension, X509CertificateGenerator } from '../../lib/x509.ts';
 import type { KeyPair } from './x509.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };

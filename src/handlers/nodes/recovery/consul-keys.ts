@@ -1,6 +1,5 @@
-import 'reflect-metadata';
 import { randomBytes, webcrypto } from 'node:crypto';
-import * as x509 from '@peculiar/x509';
+import * as x509 from '../../../lib/x509.ts';
 import { CERTIFICATE_ALGORITHM, certificatePem, privatePem, randomSerialNumber } from '../../../rpc/ca.ts';
 import type { RecoveryRecord } from './record.ts';
 
