@@ -5,6 +5,7 @@ import { isIP, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import { SITE_CHECK_USER_AGENT } from '../../app/definition/checks.ts';
+import { asHttpConnection } from '../../lib/http-connection.ts';
 
 /** The result of one request. A field is absent if the request failed before that stage. */
 export interface SiteExchange {
@@ -63,7 +64,7 @@ export async function requestSite(
 
 async function readResponseHead(socket: Socket, url: URL, signal: AbortSignal): Promise<IncomingMessage> {
   const outgoing = request({
-    createConnection: () => socket,
+    createConnection: () => asHttpConnection(socket),
     path: `${url.pathname}${url.search}`,
     headers: { Host: url.hostname, 'User-Agent': SITE_CHECK_USER_AGENT, Accept: '*/*', Connection: 'close' },
     auth: url.username === '' ? undefined : percentDecode(`${url.username}:${url.password}`),

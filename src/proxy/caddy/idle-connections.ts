@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { CoveyError } from '../../lib/errors.ts';
+import { asHttpConnection } from '../../lib/http-connection.ts';
 import { isJsonObject } from '../../lib/json.ts';
 import { STREAM_PLACEHOLDER } from '../../render/caddyfile/streams.ts';
 import { isWildcardHost } from '../../render/wildcards.ts';
@@ -83,7 +84,7 @@ async function sendClosingRequest(
     await new Promise((resolve) => socket.write('PROXY UNKNOWN\r\n', resolve));
     // The socket is local, so the certificate proves nothing.
     const createConnection = () =>
-      isTls ? connectTls({ socket, servername: host, rejectUnauthorized: false }) : socket;
+      asHttpConnection(isTls ? connectTls({ socket, servername: host, rejectUnauthorized: false }) : socket);
     const { method, status } = CLOSING_REQUEST;
     const outgoing = request({
       method,

@@ -4,6 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
+import { asHttpConnection } from '../../../src/lib/http-connection.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
@@ -103,7 +104,7 @@ async function send(
   plain.write(preamble);
   const socket =
     scheme === 'http' ? plain : connectTls({ socket: plain, servername: host, rejectUnauthorized: false });
-  const options = { headers: { host, ...headers }, createConnection: () => socket };
+  const options = { headers: { host, ...headers }, createConnection: () => asHttpConnection(socket) };
   const outgoing = request({ ...options, signal: AbortSignal.timeout(10_000) }, (response) => {
     let body = '';
     response.on('data', (chunk) => {

@@ -6,6 +6,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Upstream } from '../../../app/definition/sites.ts';
 import { hasCode } from '../../../lib/files.ts';
+import { asHttpConnection } from '../../../lib/http-connection.ts';
 
 /** A probe is repeated after this time, because one that was sent too early may get no response. */
 const PROBE_TIMEOUT_MS = 30_000;
@@ -83,7 +84,8 @@ async function sendRequest(
       );
     return await new Promise((resolve, reject) => {
       const onResponse = ({ statusCode }: IncomingMessage) => resolve(statusCode);
-      request({ path: '/', headers: { host: authority, ...headers }, createConnection: () => socket, signal })
+      const createConnection = () => asHttpConnection(socket);
+      request({ path: '/', headers: { host: authority, ...headers }, createConnection, signal })
         .on('response', onResponse)
         .on('upgrade', onResponse)
         .on('error', reject)
