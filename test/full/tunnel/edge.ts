@@ -8,6 +8,7 @@ import {
 import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { type Page, requestSite, type SiteRequest } from '../../../lab/http-client.ts';
+import { asHttpConnection } from '../../../src/lib/http-connection.ts';
 import { createSelfSignedCertificate } from '../../../src/proxy/certificates/self-signed.ts';
 import { eventually } from '../../e2e/support.ts';
 
@@ -54,7 +55,7 @@ export async function startEdge(address: string, host: string) {
       method: incoming.method,
       path: incoming.url,
       headers: { ...own, ...forwarded, connection: 'close' },
-      createConnection: () => socket,
+      createConnection: () => asHttpConnection(socket),
     });
     outgoing.on('error', () => response.destroy());
     const [origin] = await once(incoming.pipe(outgoing), 'response');

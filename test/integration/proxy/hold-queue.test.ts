@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
+import { asHttpConnection } from '../../../src/lib/http-connection.ts';
 import { HOLD_RELEASED_STATUS, holdId, holdSocket } from '../../../src/render/haproxy/hold.ts';
 import { type HoldNodes, startHoldNodes } from './hold-nodes.ts';
 import { readStatistic } from './statistics.ts';
@@ -21,7 +22,11 @@ const countSessions = (side: 'FRONTEND' | 'BACKEND') =>
 
 /** Sends Caddy's subrequest on an open connection, and returns the status of the response. */
 async function sendSubrequest(socket: Socket): Promise<number | undefined> {
-  const outgoing = request({ method: 'HEAD', path: `/${id}`, createConnection: () => socket });
+  const outgoing = request({
+    method: 'HEAD',
+    path: `/${id}`,
+    createConnection: () => asHttpConnection(socket),
+  });
   const [response] = await once(outgoing.end(), 'response');
   response.resume();
   return response.statusCode;
