@@ -52,6 +52,8 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
   /** Since 0.3.0, the benchmark's sides are a program of their own, without a rate limit. */
   const hasSideProgram = version !== '0.1.0' && version !== '0.2.0';
   const sideProgram = hasSideProgram ? 'bench/handoff/side-main.ts' : 'bench/handoff.ts';
+  /** Peers work only with the previous release, so the oldest ones need no fallback to a full copy. */
+  const checksFallback = hasSideProgram && version !== '0.3.0';
 
   /** Sends a full copy and an increment to `port`, and checks the replica after each. */
   async function expectTransfers(
@@ -99,7 +101,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         return execa(process.execPath, [sideProgram, 'send', directory, ...args], { cwd, input: snapshot });
       };
       await expectTransfers(one, two, two.port, send, version === '0.2.0');
-      if (version === '0.4.0') await expectFallback(one, two, 4, (snapshot) => send(snapshot, two.port));
+      if (checksFallback) await expectFallback(one, two, 4, (snapshot) => send(snapshot, two.port));
     }));
 
   it('receives a full copy and an increment from this version', () =>
@@ -111,7 +113,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         const send = (snapshot: string, port = Number(`${listening}`)) =>
           handOver(one, two, { snapshot, port, times, pace: createRateLimiter(RATE), leastPart: 4 * MB });
         await expectTransfers(one, two, Number(`${listening}`), send);
-        if (version === '0.4.0') await expectFallback(one, two, 1, send);
+        if (checksFallback) await expectFallback(one, two, 1, send);
       } finally {
         receiver.stdin.end();
         await receiver;
