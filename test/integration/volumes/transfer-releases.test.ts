@@ -101,7 +101,9 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         return execa(process.execPath, [sideProgram, 'send', directory, ...args], { cwd, input: snapshot });
       };
       await expectTransfers(one, two, two.port, send, version === '0.2.0');
-      if (checksFallback) await expectFallback(one, two, 4, (snapshot) => send(snapshot, two.port));
+      // Later senders retry a failed increment within the same transfer.
+      const attempts = version === '0.4.0' ? 4 : 1;
+      if (checksFallback) await expectFallback(one, two, attempts, (snapshot) => send(snapshot, two.port));
     }));
 
   it('receives a full copy and an increment from this version', () =>
