@@ -7,7 +7,7 @@ export { findProtectionRule, rulesForHost } from '../render/protection.ts';
 
 /** Makes some of an app's sites private. The record field `protection` is a list of these rules. */
 export const protectionRuleSchema = z.looseObject({
-  /** `EVERY_SITE`, or `HOST[/PATH]`. The host may be a wildcard, and the path is a prefix. */
+  /** `HOST[/PATH]`. The host may be a wildcard or `EVERY_SITE`, and the path is a prefix. */
   site: z.string(),
   /** A random value to which sessions are bound, so that replacing the rule invalidates them. */
   id: z.string(),
@@ -15,6 +15,17 @@ export const protectionRuleSchema = z.looseObject({
   password_hash: z.string().optional(),
   /** The clients that need no credentials: addresses, networks and names of address lists. */
   from: z.array(z.string()).optional(),
+  /** True if a client needs both an address in `from` and the credentials. */
+  requires_both: z.boolean().optional(),
+  /**
+   * True if the wider rules apply as well. Otherwise the rule is an exception to them, like all rules
+   * of version 0.5.0.
+   */
+  adds: z.boolean().optional(),
+  /** True for an exception that admits everyone. Its path matches whole segments only. */
+  public: z.boolean().optional(),
+  /** The services that the rule has covered. A new host of one of them inherits the rule. */
+  services: z.array(z.string()).optional(),
 });
 
 export type ProtectionRule = z.output<typeof protectionRuleSchema>;
@@ -28,7 +39,12 @@ export const NO_PASSWORD = '!';
 export const isAddressOnly = ({ password_hash: hash }: ProtectionRule): boolean => hash === NO_PASSWORD;
 
 /** Admits only some clients to a port of the app. The record field `port_protection` is a list of these rules. */
-export const portRuleSchema = z.looseObject({ port: z.int(), from: z.array(z.string()) });
+export const portRuleSchema = z.looseObject({
+  port: z.int(),
+  from: z.array(z.string()),
+  /** The container ports that the rule has covered. A new way to one of them inherits the rule. */
+  targets: z.array(z.looseObject({ service: z.string(), port: z.int() })).optional(),
+});
 
 export type PortProtectionRule = z.output<typeof portRuleSchema>;
 

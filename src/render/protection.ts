@@ -41,9 +41,32 @@ export function findProtectionRule<Rule extends { site: string }>(
     .toSorted((a, b) => b.path.length - a.path.length || hostRank(b.host) - hostRank(a.host))[0]?.rule;
 }
 
+/**
+ * Returns the rules that a request has to satisfy, the most specific first. It is public if there are none.
+ * @param host in lower case, without a port
+ * @param path normalized and in lower case
+ */
+export function rulesForPath<
+  Rule extends { site: string; adds?: boolean | undefined; public?: boolean | undefined },
+>(rules: readonly Rule[], host: string, path: string): Rule[] {
+  const hostRank = (name: string) => (name === host ? 2 : name === EVERY_SITE ? 0 : 1);
+  const matching = rulesForHost(rules, host)
+    .map((rule) => ({ rule, ...splitProtectedSite(rule.site) }))
+    .filter((each) =>
+      each.rule.public ? `${path}/`.startsWith(`${each.path}/`) : path.startsWith(each.path),
+    )
+    .toSorted((a, b) => b.path.length - a.path.length || hostRank(b.host) - hostRank(a.host))
+    .map(({ rule }) => rule);
+  const exception = matching.findIndex((rule) => !rule.adds);
+  return matching.slice(0, exception === -1 ? undefined : exception + 1).filter((rule) => !rule.public);
+}
+
 /** Returns the rules that protect the host or some of its paths. */
 export function rulesForHost<Rule extends { site: string }>(rules: readonly Rule[], host: string): Rule[] {
-  return rules.filter(({ site }) => site === EVERY_SITE || coversHost(splitProtectedSite(site).host, host));
+  return rules.filter(({ site }) => {
+    const pattern = splitProtectedSite(site).host;
+    return pattern === EVERY_SITE || coversHost(pattern, host);
+  });
 }
 
 /** How often `lenientPath` decodes a path. Each server behind Caddy may decode it once more. */

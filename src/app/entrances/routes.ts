@@ -1,0 +1,62 @@
+// The ways in which a release lets clients reach its containers, before the app's rules are applied.
+import { z } from 'zod';
+
+/** An address of a site with one of its upstreams. A site with several upstreams has a route for each. */
+const siteRouteSchema = z.looseObject({
+  /** In lower case and without a port. It may start with `*.`. */
+  host: z.string(),
+  /** A prefix such as `/api`, without a trailing slash. Empty for the whole host. */
+  path: z.string(),
+  /** Empty if the site leads to no container of the app, as with a redirect. */
+  service: z.string(),
+  /** The container's port, or 0 without a service. */
+  port: z.int(),
+  /**
+   * The paths that the project itself restricts, with proxy labels or in its CADDYFILE. They start at the
+   * root of the host, and an empty one stands for the whole site.
+   */
+  restricted: z.array(z.string()),
+});
+export type SiteRoute = z.output<typeof siteRouteSchema>;
+
+/** Consecutive ports of the nodes that lead to consecutive ports of one container. */
+const portRouteSchema = z.looseObject({
+  /** `port`: an entry of `ports`. `haproxy`: a frontend in a handwritten HAPROXY. */
+  kind: z.enum(['port', 'haproxy']),
+  service: z.string(),
+  protocol: z.string(),
+  /** The first port on the nodes. 0 if Docker chooses it, or if the frontend is one of covey's own. */
+  published: z.int(),
+  /** The first port of the container. */
+  target: z.int(),
+  count: z.int(),
+  /** `site`: the port is closed, because a domain leads to it. */
+  reach: z.enum(['every-node', 'master', 'loopback', 'site', 'closed']),
+  /** True if all of its clients pass through HAProxy, so that a rule for the port is enforced. */
+  is_proxied: z.boolean(),
+  /** True if the port or the image is that of a well-known database. */
+  is_database: z.boolean(),
+  /** True if a handwritten frontend restricts its clients itself. */
+  is_restricted: z.boolean(),
+  /** The name of its entry in the record's `haproxy`, if it has one. */
+  entry: z.string().optional(),
+});
+export type PortRoute = z.output<typeof portRouteSchema>;
+
+/** A network that a service shares with containers outside the app, or the node's own network. */
+const networkRouteSchema = z.looseObject({
+  kind: z.enum(['network', 'host-network']),
+  /** The Docker name of the network. Empty for the host network. */
+  name: z.string(),
+  service: z.string(),
+});
+export type NetworkRoute = z.output<typeof networkRouteSchema>;
+
+export const releaseRoutesSchema = z.looseObject({
+  sites: z.array(siteRouteSchema),
+  ports: z.array(portRouteSchema),
+  networks: z.array(networkRouteSchema),
+  /** True for a release of 0.5.0 or earlier, of which only the sites and HAProxy's ports are known. */
+  is_partial: z.boolean().optional(),
+});
+export type AppRoutes = z.output<typeof releaseRoutesSchema>;
