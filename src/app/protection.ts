@@ -1,7 +1,13 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
-import { coversHost, EVERY_SITE, findProtectionRule, splitProtectedSite } from '../render/protection.ts';
+import {
+  coversHost,
+  EVERY_SITE,
+  findProtectionRule,
+  rulesForPath,
+  splitProtectedSite,
+} from '../render/protection.ts';
 
 export { findProtectionRule, rulesForHost } from '../render/protection.ts';
 
@@ -36,7 +42,26 @@ export type ProtectionRule = z.output<typeof protectionRuleSchema>;
  */
 export const NO_PASSWORD = '!';
 
-export const isAddressOnly = ({ password_hash: hash }: ProtectionRule): boolean => hash === NO_PASSWORD;
+export const isAddressOnly = (rule: ProtectionRule): boolean =>
+  rule.password_hash === NO_PASSWORD && !rule.public;
+
+/** Returns the `method` of the API's `SiteProtection`. */
+export function methodOfRule(rule: ProtectionRule): 'public' | 'addresses' | 'sign-in' | 'password' {
+  if (rule.public) return 'public';
+  if (isAddressOnly(rule)) return 'addresses';
+  return rule.password_hash === undefined ? 'sign-in' : 'password';
+}
+
+/**
+ * Whether a rule replaces the wider ones. A rule of version 0.5.0 has no `adds`, and is an exception
+ * only if the app has a wider rule.
+ */
+export function isException(rule: ProtectionRule, rules: readonly ProtectionRule[]): boolean {
+  if (rule.public || rule.adds !== undefined) return !rule.adds;
+  const { host, path } = splitProtectedSite(rule.site);
+  const others = rules.filter(({ site }) => site !== rule.site);
+  return rulesForPath(others, host, path || '/').length > 0;
+}
 
 /** Admits only some clients to a port of the app. The record field `port_protection` is a list of these rules. */
 export const portRuleSchema = z.looseObject({
@@ -54,18 +79,28 @@ export interface AppProtection {
   port_protection?: readonly PortProtectionRule[] | null | undefined;
 }
 
+/** The API's `SiteProtection`. */
+interface DescribedProtection {
+  site: string;
+  method: string;
+  from?: string[];
+  port?: number;
+  requiresBoth?: boolean;
+  exception?: boolean;
+}
+
 /** Describes a record's rules for the API, without their hashes. The rules for sites come first. */
 export function describeProtection({
   protection,
   port_protection: portRules,
-}: AppProtection): { site: string; method: string; from?: string[]; port?: number }[] {
-  const methodOf = (rule: ProtectionRule) =>
-    isAddressOnly(rule) ? 'addresses' : rule.password_hash === undefined ? 'sign-in' : 'password';
+}: AppProtection): DescribedProtection[] {
   return [
     ...(protection ?? []).map((rule) => ({
       site: rule.site,
-      method: methodOf(rule),
+      method: methodOfRule(rule),
       ...(rule.from && { from: rule.from }),
+      ...(rule.requires_both && { requiresBoth: true }),
+      ...(isException(rule, protection ?? []) && { exception: true }),
     })),
     ...(portRules ?? []).map(({ port, from }) => ({ site: '', method: 'addresses', from, port })),
   ];

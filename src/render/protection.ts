@@ -61,6 +61,14 @@ export function rulesForPath<
   return matching.slice(0, exception === -1 ? undefined : exception + 1).filter((rule) => !rule.public);
 }
 
+/** Returns the API's rules for sites (`SiteProtection`) in the form that `rulesForPath` takes. */
+export const siteRulesOf = <Rule extends { site: string; method: string; exception?: boolean | undefined }>(
+  protections: readonly Rule[],
+): (Rule & { adds: boolean; public: boolean })[] =>
+  protections
+    .filter(({ site }) => site !== '')
+    .map((rule) => ({ ...rule, adds: !rule.exception, public: rule.method === 'public' }));
+
 /** Returns the rules that protect the host or some of its paths. */
 export function rulesForHost<Rule extends { site: string }>(rules: readonly Rule[], host: string): Rule[] {
   return rules.filter(({ site }) => {

@@ -1,32 +1,17 @@
-import { parseClientAddresses } from '../../../app/client-addresses.ts';
 import { userSettingsOf } from '../../../app/model.ts';
-import {
-  assertProtectFlagsComplete,
-  assertServesSite,
-  clientAddressesOf,
-  type ProtectionRule,
-  parseProtectedPort,
-  parseProtectedSite,
-} from '../../../app/protection.ts';
+import { clientAddressesOf, type ProtectionRule } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import type { PeerReports } from '../../../cluster/node-support.ts';
 import type { AppRecords } from '../../../cluster/records.ts';
-import type { Kv } from '../../../consul/kv.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
-import type { UpRequest__Output as UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
-import { assertAddressListsUsable, assertAddressRulesSupported } from './address-rules.ts';
-import { assertPortsStayProtected, assertProtectablePort, withPortRule } from './port-rules.ts';
-import {
-  addressOnlyRule,
-  requestedProtectionRule,
-  signInRule,
-  withProtectionRule,
-} from './protection-rules.ts';
+import { assertAddressRulesSupported } from './address-rules.ts';
+import { assertPortsStayProtected } from './port-rules.ts';
+import { requestedProtectionRule, signInRule } from './protection-rules.ts';
 import { protectionWarnings } from './warnings.ts';
 
 /**
@@ -61,50 +46,6 @@ export function restoredProtection({ protection }: AppRecord, hasOtherName: bool
   const rules = protection ?? [];
   const needsWiderRule = hasOtherName && rules.length > 0 && !rules.some(({ site }) => site === EVERY_SITE);
   return needsWiderRule ? [...rules, signInRule(EVERY_SITE)] : rules;
-}
-
-/** The fields of an `Up` request that protect sites and ports. */
-type RequestedProtection = Pick<UpRequest, 'app' | 'protect' | 'protectFrom'>;
-
-/**
- * Returns an app's rules with those of an `Up` request. Without addresses, a site that has no rule gets
- * covey's sign-in. With addresses, it admits only them. A site that has a rule retains its credentials.
- * @throws CoveyError `invalid` for a site, a port or an address, `refused` for too many rules, and the
- * errors of `assertAddressListsUsable`
- */
-export async function protectionWithRequested(
-  kv: Pick<Kv, 'get'>,
-  { app, protect, protectFrom }: RequestedProtection,
-  record: AppRecord | undefined,
-  caller: { isTenant: boolean; signal: AbortSignal },
-): Promise<ProtectedDeploy['spec']> {
-  const from = parseClientAddresses(protectFrom);
-  assertProtectFlagsComplete(protect, from);
-  if (protect.length === 0) return {};
-  await assertAddressListsUsable(kv, from, caller);
-  let [rules, portRules] = [record?.protection ?? [], record?.port_protection ?? []];
-  for (const entry of protect) {
-    const port = parseProtectedPort(entry);
-    if (port !== undefined) {
-      portRules = withPortRule(app, portRules, { port, from });
-      continue;
-    }
-    const site = parseProtectedSite(entry);
-    const current = rules.find((rule) => rule.site === site);
-    if (from.length > 0)
-      rules = withProtectionRule(app, rules, current ? { ...current, from } : addressOnlyRule(site, from));
-    else if (!current) rules = withProtectionRule(app, rules, signInRule(site));
-  }
-  return { protection: rules, portProtection: portRules };
-}
-
-/** A mistyped site or port would leave the intended one public. Errors: `not-found`, `refused`. */
-export function assertServesProtected({ app, protect }: RequestedProtection, record: AppRecord): void {
-  for (const entry of protect) {
-    const port = parseProtectedPort(entry);
-    if (port === undefined) assertServesSite(app, record.domains, parseProtectedSite(entry));
-    else assertProtectablePort(app, record, port);
-  }
 }
 
 /** The parts of a deploy that concern the protection of its sites and ports. */

@@ -5,10 +5,10 @@ import type { PeerReports } from '../../../../../src/cluster/node-support.ts';
 import { missingAddressListWarnings } from '../../../../../src/handlers/routes/site-protection/address-rules.ts';
 import {
   previewProtection,
-  protectionWithRequested,
   restoredProtection,
   withRequestedProtection,
 } from '../../../../../src/handlers/routes/site-protection/deploys.ts';
+import { protectionWithRequested } from '../../../../../src/handlers/routes/site-protection/up-rules.ts';
 import { protectionWarnings } from '../../../../../src/handlers/routes/site-protection/warnings.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 
