@@ -154,7 +154,7 @@ check_docker() {
 
 # The previous release, as in src/lib/peer-versions.ts. The other nodes run the version that is
 # replaced here, and the new peer could not work with an older one.
-oldest=0.4.0
+oldest=0.5.0
 check_version() {
   running=$(docker exec covey-peer cat /app/package.json 2> /dev/null | sed -n 's/^  "version": "\(.*\)",$/\1/p')
   [ -z "$running" ] || printf '%s\n' $oldest "$running" | sort -C -V ||

@@ -14,8 +14,8 @@ export interface DeployScope {
 }
 
 /**
- * Returns the text that precedes a token's stored hash. A peer of 0.3.0 ignores the field `deploy`, and
- * one of 0.4.0 ignores `restricted`. With the prefix, no secret matches the hash on such a peer.
+ * Returns the text that precedes a token's stored hash. It is part of the stored format: a peer that
+ * does not support the token's limits finds no secret that matches the hash.
  */
 export const hashPrefixOf = (deploy: TokenRecord['deploy']): string =>
   deploy ? `deploy:${deploy.restricted ? 'restricted:' : ''}` : '';

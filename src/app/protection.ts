@@ -37,8 +37,7 @@ export const protectionRuleSchema = z.looseObject({
 export type ProtectionRule = z.output<typeof protectionRuleSchema>;
 
 /**
- * The `password_hash` of a rule that admits only the clients in `from`. No password matches it, so a
- * peer of 0.4.0, which ignores `from`, admits no client instead of every user who can sign in.
+ * The `password_hash` of a rule that admits only the clients in `from`. No password matches it.
  */
 export const NO_PASSWORD = '!';
 

@@ -6,8 +6,6 @@ export interface UnfinishedOperation {
   startedOn: readonly string[];
   /** The node on which a rename has started the app under its new name, which no lease covers. */
   renamedOn?: string | undefined;
-  /** The nodes on which it may have changed the data, and when it was requested, in Unix milliseconds. */
-  dataChange?: { nodes: readonly string[]; since: number };
   /** A rollback is committed, but the slave does not have the restored data yet. */
   isRollbackUnsent: boolean;
 }

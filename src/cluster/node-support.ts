@@ -43,7 +43,7 @@ export const cachedPeers = (gossip: PeerReports & Pick<NodeGossip, 'members'>): 
  * The version that a feature needs. It is always the one in development, because no supported peer is
  * older than the previous release. After a release, change it, and delete the checks that no longer compile.
  */
-export type FeatureVersion = '0.5.0' | '0.6.0';
+export type FeatureVersion = '0.6.0';
 
 /** Returns whether a node has reported this version or a later one. An unknown version is empty or undefined. */
 export const hasVersion = (needed: FeatureVersion, reported: string | undefined): boolean =>

@@ -16,7 +16,7 @@ export interface LockHolder {
   givesWay?: boolean | undefined;
   /** Marks short background work. An operation waits for it even without `wait`. */
   endsSoon?: boolean | undefined;
-  /** Whether an operation treats the app's master as lost. Version 0.4.0 does not state that. */
+  /** Whether an operation treats the app's master as lost. */
   isMasterLost?: boolean | undefined;
 }
 

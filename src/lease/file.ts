@@ -30,7 +30,7 @@ const storedLeaseSchema = z.object({
   validity: z.record(z.string(), z.object({ validAt: z.number().nullable(), termMs: z.number() })).optional(),
   confirmations: confirmationsSchema.optional(),
   guarded: z.boolean(),
-  /** The apps whose lease is valid, and that it has not killed. Version 0.4.0 needs them. */
+  /** The apps whose lease is valid, and that it has not killed. Read only if `validity` is absent. */
   running: z.array(z.string()).optional(),
   /** The apps with a handover. */
   handovers: z.array(z.string()).optional(),

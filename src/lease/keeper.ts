@@ -57,7 +57,7 @@ export interface LeaseRecords {
   apps(): readonly string[] | undefined;
   /** Returns the slave of one of the apps, and its failover delay in milliseconds. */
   failoverOf(app: string): { slave: string; afterMs: number } | undefined;
-  /** Returns whether every peer respects terms longer than the default. */
+  /** Returns false while a peer is too old to be supported. It may ignore terms longer than the default. */
   supportsTerms(): boolean;
   /** Queries Consul's leader for the app. The result is `undecided` while a failover may be in progress. */
   locate(app: string, signal: AbortSignal): Promise<'here' | 'moved' | 'undecided'>;
@@ -166,7 +166,6 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
         ...coverage.stored(),
         confirmations: confirmations?.stored(),
         ...deadlines.stored(),
-        running: [...coverage.apps.keys()].filter((app) => !isOverdue(app) && !enforcer.hasKilled(app)),
         handovers: handovers.apps(),
       }),
     ).then(() => {
@@ -213,8 +212,7 @@ export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   async function confirmLoop(): Promise<void> {
     let epochsDueAt = NEVER;
     const askSlaves = () => {
-      // A slave of version 0.4.0 would delay a handover after each confirmation.
-      const areEpochsDue = time.now() >= epochsDueAt && isHeld() && records?.supportsTerms() === true;
+      const areEpochsDue = time.now() >= epochsDueAt && isHeld() && records !== undefined;
       if (areEpochsDue) epochsDueAt = time.now() + LEASE_EPOCH_INTERVAL_MS;
       const olderThan = areEpochsDue ? Number.POSITIVE_INFINITY : time.now() - LEASE_CONFIRM_AFTER_MS;
       for (const slave of slavesToAsk(olderThan)) void requestConfirmation(slave);

@@ -2,7 +2,7 @@
 // are milliseconds since boot.
 //
 //   deadlines        by the peer: one line `PROJECT FREEZE_AT KILL_AT` for each app, and `+PROJECT VALID_AT`
-//                    if `renewed` may postpone these times. The watchdog of 0.4.0 ignores such a line.
+//                    if `renewed` may postpone these times.
 //   renewed          by the renewal thread: `SINCE AT`, between which it has kept the lease valid
 //   alive            by the watchdog: when it last applied the deadlines
 //   frozen.ID        by the watchdog, or the peer in its place: the container is frozen for the lease

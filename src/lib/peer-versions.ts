@@ -4,7 +4,7 @@ import { version } from './version.ts';
  * The previous release. Peers, and the commands that set up or maintain nodes, work with no older peer.
  * `node/install.sh` has the same value.
  */
-export const OLDEST_PEER_VERSION = '0.4.0';
+export const OLDEST_PEER_VERSION = '0.5.0';
 
 /** The fix for nodes that are older than `OLDEST_PEER_VERSION`. */
 export const UPGRADE_PATH_HINT = `Upgrade to ${OLDEST_PEER_VERSION} first, one release at a time: install the CLI of the next release, and run \`covey cluster upgrade\` with it. If some nodes are newer than that CLI, run \`covey cluster upgrade root@NODE\` for each old node.`;

@@ -23,8 +23,7 @@ const peerFact = z.object({
   version: z.string(),
   commit: z.string().optional(),
   address: z.string(),
-  /** Only peers of 0.4.0 read this. The fields from here on are optional, so that every peer's version can be read. */
-  capabilities: z.array(z.string()).optional(),
+  /** The fields from here on are optional, so that every peer's version can be read. */
   architecture: z.string().optional(),
   /** The node's `witness` setting. */
   witness: z.boolean().optional(),

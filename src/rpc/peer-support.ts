@@ -15,8 +15,8 @@ export async function assertPeerSupported({
   connection: PeerConnection;
   signal: AbortSignal;
 }): Promise<void> {
-  // The field came with 0.4.0. Unlike the versions, it is also sent to tenants and deploy tokens.
-  if ((await connection.call(clusterMethods.Nodes, {}, { signal })).checksProxyLabels) return;
+  // The field came with 0.5.0. Unlike the versions, it is also sent to tenants and deploy tokens.
+  if ((await connection.call(clusterMethods.Nodes, {}, { signal })).checksAddresses) return;
   throw new CoveyError(
     'refused',
     `This CLI can deploy only to nodes of covey ${OLDEST_PEER_VERSION} or later, and the peer is older.`,

@@ -84,9 +84,7 @@ describe('a node with the previous release', () => {
     expect(await fetchPage('node3', HOST, '/notes')).toContain('written');
   });
 
-  it('blocks only new features, and is a notice', async () => {
-    const { all } = await laptop.attempt(APP, ['env', 'set', APP, 'web:KEY=1', '--yes']);
-    expect(all).toContain('needs a newer version of covey on node3');
+  it('is only a notice', async () => {
     const status = (await laptop.attempt(APP, ['status'])).all;
     expect(status).toContain('different versions');
     expect(status).not.toContain(UPGRADE_PATH);

@@ -97,7 +97,6 @@ function useAddresses(rule: SiteProtection | undefined) {
 
 const ADDRESSES_HINT = t('IP addresses, networks or names of address lists, separated by commas.');
 
-/** A peer of 0.4.0 ignores the field `port`, so the request names the port in `site`. */
 export function ProtectPortDialog({ app, port, onClose }: AppDialogProps & { port: number }) {
   const { from, flags, field } = useAddresses(app.protections.find((rule) => rule.port === port));
   const call = {

@@ -88,8 +88,6 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
   'The copy runs the newest image of each current tag.':
     'La copie exécute l’image la plus récente de chaque tag actuel.',
   'Service {} runs {}.': 'Le service {} exécute {}.',
-  'Nothing was rehearsed. Upgrade all nodes to covey 0.4.0.':
-    'Aucune répétition n’a eu lieu. Mettez tous les nœuds à niveau vers covey 0.4.0.',
   'The rehearsal passed on {}.': 'La répétition a réussi sur {}.',
   'Deploy these images': 'Déployer ces images',
   'In a deploy, clients would wait about {}.': 'Lors d’un déploiement, les clients attendraient environ {}.',

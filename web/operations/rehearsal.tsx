@@ -57,8 +57,7 @@ export function RehearsalResult({ operation }: { operation: UiOperation }) {
   const result = operation.outcome?.rehearsal;
   const app = cluster.apps.find(({ name }) => name === operation.app);
   if (operation.warnings.some(({ reason }) => reason === 'images-up-to-date')) return null;
-  if (!result)
-    return <Alert tone="warn" title={t('Nothing was rehearsed. Upgrade all nodes to covey 0.4.0.')} />;
+  if (!result) return null;
   const { id, node, waitMs, found } = result;
   const title = operation.template ? t('Deploy the upgrade') : t('Deploy these images');
   const canDeploy = canAct && app !== undefined && id !== '';

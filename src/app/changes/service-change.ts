@@ -29,8 +29,8 @@ const comparedServiceSchema = serviceChangeSchema.extend({
   canRunTwice: z.boolean(),
   /** Whether it is kept and calls a changed server by name, which rules out a new address for that server. */
   cachesAddresses: z.boolean(),
-  /** Whether it uses the host's network, or one on which another project can call it. For version 0.4.0. */
-  isOnSharedNetwork: z.boolean(),
+  /** Whether it uses the host's network, or one on which another project can call it. Only 0.5.0 requires it. */
+  isOnSharedNetwork: z.boolean().optional(),
   /** Whether it is a known database or cache that nothing outside the app can reach. */
   isPrivateStore: z.boolean().optional(),
 });

@@ -7,7 +7,6 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
-import { assertAddressesSupported } from '../../rpc/address-support.ts';
 import { assertPeerSupported } from '../../rpc/peer-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { applyDurableFlag } from '../apps/durable.ts';
@@ -85,7 +84,6 @@ async function reviewAndDeploy(
   const noStart = options.start === false;
   const requestId = options.requestId || randomUUID();
   const request = { ...changes, wait, noStart, acceptDefaults: yes, requestId };
-  if (request.protectFrom?.length) await assertAddressesSupported(session);
   const needsReview =
     !request.refuseDataRisks && (options.plan || !yes || (stored === undefined && !session.json));
   const planned = needsReview ? (options.planned ?? (await requestUpPlan(session, request))) : undefined;

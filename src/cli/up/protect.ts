@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import { parseClientAddresses } from '../../app/client-addresses.ts';
 import { parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
-import { assertAddressesSupported } from '../../rpc/address-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { listApps, resolveAppName } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
@@ -82,7 +81,6 @@ export function protectCommand(): Command {
         command.error('error: a port needs `--from`, and cannot have a password or the sign-in');
       await withPeer(command, async (session) => {
         const app = await resolveAppName(name, session);
-        if (from.length > 0) await assertAddressesSupported(session);
         const requested = hasLogin ? await readSiteAccess(options, session.signal) : ONLY_ADDRESSES;
         await changeAccess(session, { app, site, from, ...requested }, options);
         if (options.plan) return;

@@ -65,10 +65,6 @@ export const fetchResult = z.object({
   commit: z.string(),
   /** The node from which the release in `ran` was copied. Absent if that release was not used. */
   takenFrom: z.string().optional(),
-  // A coordinator of 0.4.0 requires these confirmations of `bounds`, `settings` and `offline`.
-  isBounded: z.boolean().optional(),
-  hasSettings: z.boolean().optional(),
-  isOffline: z.boolean().optional(),
 });
 
 type FetchResult = z.output<typeof fetchResult>;
@@ -84,12 +80,7 @@ export const fetchStep = defineNodeStep({
     const fetched = await fetchRelease(deps, withUploadAddress(action), options);
     if (action.hosts) await markAsPreview(action.folder, action.hosts, action);
     if (action.settings) await writeReleaseSettings(action.folder, action.settings);
-    return {
-      ...fetched,
-      ...(action.bounds && { isBounded: true }),
-      ...(action.settings && { hasSettings: true }),
-      ...(action.offline && { isOffline: true }),
-    };
+    return fetched;
   },
 
   undo: async ({ deployRoot }, { folder }, _result, { signal }) => {

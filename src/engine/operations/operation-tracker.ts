@@ -12,7 +12,6 @@ import {
   startedStepsOf,
   unfinishedSteps,
 } from '../journal.ts';
-import type { OperationName } from '../plan.ts';
 
 /** Caches which apps have a running or an unfinished operation, so that the status needs no query. */
 export interface OperationTracker {
@@ -82,11 +81,8 @@ const holderOf = ({ session, value }: KvEntry): LockHolder | undefined =>
 const hidesJournal = (holder: LockHolder | undefined): boolean =>
   holder !== undefined && holder.operation !== 'recover';
 
-/** These start the recorded release again on its own data. */
-const DATA_PRESERVING_OPERATIONS: readonly OperationName[] = ['snapshot', 'start', 'restart'];
-
 export function describeUnfinished(entry: JournalEntry): UnfinishedOperation {
-  const { operation, committed, draft } = entry;
+  const { operation, committed } = entry;
   if (committed) {
     const isUnsent = unfinishedSteps(entry).some(({ action }) => ['promote', 'send'].includes(action.kind));
     return { startedOn: [], isRollbackUnsent: operation === 'rollback' && isUnsent };
@@ -96,13 +92,9 @@ export function describeUnfinished(entry: JournalEntry): UnfinishedOperation {
   const starts = steps.filter(
     ({ action }) => stepKindOf(action).app === 'starts' && !('services' in action && action.services),
   );
-  const changes = DATA_PRESERVING_OPERATIONS.includes(operation)
-    ? []
-    : [...starts, ...steps.filter(({ action }) => action.kind === 'restore')];
   return {
     startedOn: [...new Set(starts.map(({ node }) => node))],
     renamedOn: operation === 'rename' ? starts[0]?.node : undefined,
-    dataChange: { nodes: changes.map(({ node }) => node), since: draft?.begun ?? 0 },
     isRollbackUnsent: false,
   };
 }

@@ -1,4 +1,3 @@
-import { cachedPeers } from '../../cluster/node-support.ts';
 import type { PublicUiHandlers } from '../../ui/request-handler.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { AuthenticateDelegator } from './automatic-caller.ts';
@@ -29,12 +28,10 @@ export async function accessFeature({
   consul,
   peers,
   cluster,
-  gossip,
 }: Core): Promise<AccessFeature> {
   const { kv, logger } = cluster;
   const access = await startAccess({ state: config.state, kv: consul.kv, logger, signal });
-  const listPeers = () => cachedPeers(gossip);
-  const tokenDeps = { kv, logger, listPeers, authority: () => peers.tls?.ca ?? '' };
+  const tokenDeps = { kv, logger, authority: () => peers.tls?.ca ?? '' };
   const sessions = createLoginSessions(tokenDeps);
   let signIn = createSignInEndpoints({ settings: login.get(), access, sessions, logger });
   login.subscribe((settings) => {
@@ -57,7 +54,7 @@ export async function accessFeature({
       Cluster: {
         WhoAmI: whoAmIHandler(cluster),
         Users: usersHandler(cluster),
-        SetUser: setUserHandler({ ...cluster, listPeers }),
+        SetUser: setUserHandler(cluster),
         RemoveUser: removeUserHandler(cluster),
         BindUser: bindUserHandler(cluster),
         Tokens: tokensHandler(cluster),

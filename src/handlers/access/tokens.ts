@@ -7,7 +7,6 @@ import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records
 import type { Token } from '../../generated/covey/v1/Token.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { assertRestrictedTokensSupported, type ListPeers } from './node-support.ts';
 import {
   isTokenOf,
   loadToken,
@@ -48,9 +47,7 @@ export function makeTokenHandler({
   kv,
   logger,
   authority,
-  listPeers,
 }: Pick<ClusterContext, 'kv' | 'logger'> & {
-  listPeers: ListPeers;
   /** Returns the certificate of the cluster's CA as PEM, or an empty string without TLS. */
   authority: () => string;
 }): RpcHandlers['Cluster']['MakeToken'] {
@@ -74,7 +71,6 @@ export function makeTokenHandler({
       app_created_at: app.record.created_at ?? 0,
       ...(!allowHostAccess && { restricted: true }),
     };
-    if (deploy?.restricted) assertRestrictedTokensSupported(listPeers());
     const pem = authority();
     if (pem === '') {
       throw new CoveyError('refused', 'Cannot create a token: the peers have no TLS certificates.', {

@@ -21,7 +21,6 @@ import type { User__Output as GivenUser, User as UserMessage } from '../../gener
 import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { bindingsForName, loadBindings, removeBindingOp, toLoginBindingMessage } from './bindings.ts';
-import { assertSiteUsersSupported, type ListPeers } from './node-support.ts';
 import { validateSiteFields } from './site-users.ts';
 import {
   createTenantUsageReader,
@@ -116,7 +115,7 @@ function toLimitsMessage({ repositories, domains, nodes, ports, ...amounts }: Te
   };
 }
 
-export function setUserHandler(deps: UserDeps & { listPeers: ListPeers }): RpcHandlers['Cluster']['SetUser'] {
+export function setUserHandler(deps: UserDeps): RpcHandlers['Cluster']['SetUser'] {
   return async ({ user: requested }, { signal, caller }) => {
     const { kv, logger } = deps;
     const { name = '', generation = 0, blocked = false } = requested ?? {};
@@ -148,7 +147,6 @@ export function setUserHandler(deps: UserDeps & { listPeers: ListPeers }): RpcHa
       current = { sites };
     }
     const siteFields = validateSiteFields({ name, role }, requested ?? {}, current);
-    if (role === 'site-user' && !current.sites) assertSiteUsersSupported(deps.listPeers());
     const since = existing && 'value' in existing ? existing.value.since : new Date().toISOString();
     const value: User = {
       role,

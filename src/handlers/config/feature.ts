@@ -1,4 +1,3 @@
-import { cachedPeers } from '../../cluster/node-support.ts';
 import { defineChecks, errorFinding, okFinding } from '../../lib/check.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import type { ListSettingParts } from '../backups/index.ts';
@@ -23,7 +22,7 @@ const CHECK_HINT = 'Run `covey cluster config list` to see the settings of each 
  * @param settings is opened with the core, because the proxies need it before any feature exists
  */
 export function configFeature(
-  { cluster, proxies, watched, gossip }: Core,
+  { cluster, proxies, watched }: Core,
   { vault }: SecretsFeature,
   settings: NodeSettings,
 ): ConfigFeature {
@@ -35,7 +34,7 @@ export function configFeature(
     listSettingParts: createSettingPartsLister(store),
     rules: CONFIG_ACCESS_RULES,
     handlers: {
-      Cluster: configHandlers({ ...cluster, store, reportThisNode, listPeers: () => cachedPeers(gossip) }),
+      Cluster: configHandlers({ ...cluster, store, reportThisNode }),
       Peer: { NodeConfig: (_request, { signal }) => reportThisNode(signal) },
     },
     tasks: { 'cluster settings': sync.run },

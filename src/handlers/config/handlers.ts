@@ -8,17 +8,14 @@ import type { NodeConfigReport } from '../../generated/covey/v1/NodeConfigReport
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { assertSiteUsersSupported, type ListPeers } from '../access/index.ts';
 import { formatConfigValue } from './node/overrides.ts';
 import type { SettingsStore } from './store.ts';
-import { parsePeerSetting } from './values/parse.ts';
 
 /** Exceeds the time for which a node waits for its proxies. */
 const NODE_TIMEOUT_MS = 8_000;
 
 interface ConfigHandlerDeps extends Pick<ClusterContext, 'node' | 'kv' | 'members' | 'peer'> {
   store: SettingsStore;
-  listPeers: ListPeers;
   reportThisNode(signal: AbortSignal): Promise<NodeConfigReport>;
 }
 
@@ -29,7 +26,6 @@ export function configHandlers(
   return {
     Config: (_request, { signal }) => describeSettings(deps, signal),
     SetConfig: async (change, { caller, signal }) => {
-      if (grantsSites(change.set['login.roles'])) assertSiteUsersSupported(deps.listPeers());
       await store.change(change, caller.name, signal);
       return await describeSettings(deps, signal);
     },
@@ -44,10 +40,6 @@ export function configHandlers(
     },
   };
 }
-
-/** An older node could apply none of the `login` settings if a group has sites. */
-const grantsSites = (roles: string | undefined): boolean =>
-  Boolean(roles) && Object.values(Object(parsePeerSetting('login.roles', roles ?? ''))).some(Array.isArray);
 
 async function describeSettings(deps: ConfigHandlerDeps, signal: AbortSignal): Promise<ConfigReply> {
   const { settings } = await deps.store.list(signal);

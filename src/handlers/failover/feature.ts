@@ -1,6 +1,6 @@
 import { FAILOVER_TEST_PREFIX } from '../../app/keys.ts';
 import { leasedAppsOf } from '../../cluster/node-lease.ts';
-import { cachedPeers, hasVersion, unsupportedNodesOf } from '../../cluster/node-support.ts';
+import { cachedPeers, unsupportedNodesOf } from '../../cluster/node-support.ts';
 import { raftServers } from '../../consul/raft.ts';
 import type { RestartApp } from '../../lease/enforcer.ts';
 import { DEFAULT_LEASE_TERM_MS } from '../../lease/timing.ts';
@@ -100,11 +100,6 @@ export function failoverFeature(
     },
     time: sinceBootClock,
   };
-  /** A node that has not reported yet may run an older version. */
-  const supportsTerms = () => {
-    const nodes = cachedPeers(gossip);
-    return nodes.length > 0 && nodes.every(({ peer }) => hasVersion('0.5.0', peer?.version));
-  };
   const tests = createWatched<FailoverTestStates>(new Map());
   const setVolumesOf = (app: string) => failoverSetVolumesIn(watched.view.get(), app);
   const comparing = { ...engine, store, replicaChecks, setVolumesOf };
@@ -179,7 +174,7 @@ export function failoverFeature(
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);
         lease.follow(watched.view.get, {
-          supportsTerms,
+          supportsTerms: () => unsupportedNodesOf(cachedPeers(gossip)).length === 0,
           locate: createAppLocator(engine),
           start: reconciler.startWithLease,
         });

@@ -19,7 +19,6 @@ import {
   nodesReaching,
   volumeOn,
 } from '../../cluster/node-reports.ts';
-import { hasVersion } from '../../cluster/node-support.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
@@ -72,7 +71,7 @@ export function failoverSituationOf(
       seenAfter: lease.seenAfter,
     },
     unfinishedOn: unfinished ? unguardedNodeOf(memory, master, unfinished) : undefined,
-    mayHaveWrongData: unfinished !== null && mayHaveWrongData(memory, record, unfinished),
+    mayHaveWrongData: unfinished?.isRollbackUnsent ?? false,
     lacksPromise: isPromiseReportedMissing(memory, record),
     missesStop: replicas.some(
       ({ age }) => typeof age === 'number' && now - age + CLOCK_TOLERANCE_MS < stoppedAt,
@@ -119,22 +118,6 @@ function unguardedNodeOf(
 ): string | undefined {
   const isUnguarded = (node: string) => node !== master && memberStateOf(memory.members(), node) !== 'alive';
   return renamedOn ?? startedOn.find(isUnguarded);
-}
-
-/**
- * A master does not replicate data that may be undone. Up to version 0.4.0, it replicates an app without
- * settings as soon as its lock is free, which may be before the undo.
- */
-function mayHaveWrongData(
-  memory: Memory,
-  { settings, master, slave, volumes }: ExistingRecord['record'],
-  { dataChange, isRollbackUnsent }: UnfinishedOperation,
-): boolean {
-  if (isRollbackUnsent) return true;
-  if (settings || !dataChange?.nodes.includes(master)) return false;
-  if (hasVersion('0.5.0', memory.nodes().find(({ name }) => name === master)?.version)) return false;
-  const report = nodeReportOf(memory.nodes(), slave);
-  return volumes.some((volume) => Number(volumeOn(report, volume)?.newestAt ?? 0) > dataChange.since);
 }
 
 /** The tolerated error in measuring the difference between clocks. */

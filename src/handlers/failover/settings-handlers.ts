@@ -5,7 +5,6 @@ import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import { deployCommandOf } from '../../app/suggested-commands.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
-import { assertNodesHaveVersion, type ReportedPeer, reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import type { EngineContext } from '../../engine/context.ts';
@@ -59,8 +58,7 @@ export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster'][
         if (request.failover === 'on') assertSoleOwnerOfVolumes(app, records.readable);
         const members = await deps.members();
         const goal = changeProtectionGoal(existing.record, request, isTooSmallForFailover(members));
-        if (request.durable && goal.durable)
-          assertDurableSupported(existing, reportedPeers(deps.gossip, members));
+        if (request.durable && goal.durable) assertDurableSupported(existing);
         const record = { ...existing.record, protection_goal: goal };
         const steps = createPlanBuilder(deps.node);
         const [subject, isOn] = request.durable
@@ -73,8 +71,7 @@ export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster'][
     });
 }
 
-/** An older master would confirm writes at once, and an older slave would fail over to a stale replica. */
-function assertDurableSupported({ name, record }: NamedRecord, peers: readonly ReportedPeer[]): void {
+function assertDurableSupported({ name, record }: NamedRecord): void {
   if (!appModelOf(record).usesSnapshotSets)
     throw new CoveyError(
       'refused',
@@ -83,7 +80,6 @@ function assertDurableSupported({ name, record }: NamedRecord, peers: readonly R
         hint: `Run \`covey app adopt ${name}\` first.`,
       },
     );
-  assertNodesHaveVersion('0.5.0', peers, 'Durable writes need');
 }
 
 /** Two owners of a volume could fail over to different slaves, and each write to its own copy. */

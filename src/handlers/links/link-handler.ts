@@ -1,7 +1,6 @@
 import { projectOf } from '../../app/identity.ts';
 import { type AppLink, linkAddressOf } from '../../app/links.ts';
 import { deployDirectory, type NamedRecord } from '../../app/record.ts';
-import { assertNodesHaveVersion, reportedPeers } from '../../cluster/node-support.ts';
 import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
@@ -32,18 +31,12 @@ export function linkHandler(deps: EngineContext): RpcHandlers['Cluster']['Link']
           const { links, link } = request.remove
             ? { links: withoutRequestedLinks(existing, request, records), link: undefined }
             : withRequestedLink(existing, request, records);
-          if (link) await assertLinksSupported(deps);
           const record = { ...existing.record, links };
           const plan = planLinks(deps, existing, { links, added: link });
           await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
         },
       );
     });
-}
-
-/** An older node would start the app without its relays, and would not forward a link. */
-async function assertLinksSupported({ gossip, members }: EngineContext): Promise<void> {
-  assertNodesHaveVersion('0.5.0', reportedPeers(gossip, await members()), 'A link needs');
 }
 
 /** A removal is committed first, so that it takes effect even if the app's node is down. */

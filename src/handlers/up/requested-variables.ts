@@ -11,7 +11,7 @@ import { createWarning } from '../../lib/warnings.ts';
 type VariableRequest = Pick<UpRequest, 'app' | 'variables'>;
 
 /** Returns the names of the variables that a request sets by name or generates. */
-export const assignedVariablesOf = ({ variables }: VariableRequest): string[] =>
+const assignedVariablesOf = ({ variables }: VariableRequest): string[] =>
   variables ? [...variables.set.map(({ name }) => name), ...variables.generate] : [];
 
 function unusedVariablesOf(request: VariableRequest, summary: AppSummary | undefined): string[] {

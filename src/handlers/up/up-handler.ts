@@ -8,10 +8,8 @@ import { withDefaultDomain } from '../../app/settings/change.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import { hasRestrictedSite } from '../../app/settings/routes/labels/exposed.ts';
 import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
-import { isServiceVariable } from '../../app/settings/service-variables.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
-import { assertNodesHaveVersion, hasVersion, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import {
   type AppRecords,
@@ -51,11 +49,7 @@ import {
   requestedRelease,
   requestedStop,
 } from './requested-settings.ts';
-import {
-  assertVariableServicesExist,
-  assignedVariablesOf,
-  ineffectiveVariableWarnings,
-} from './requested-variables.ts';
+import { assertVariableServicesExist, ineffectiveVariableWarnings } from './requested-variables.ts';
 
 export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'> {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
@@ -167,21 +161,18 @@ async function completeSpec(
 ): Promise<ReleaseSpec> {
   const { app } = request;
   const { tenant, dryRun, signal } = operation;
-  const { spec, owner, members } = resolved;
+  const { spec, owner } = resolved;
   let { settings } = spec;
-  const isUpgraded = reportedPeers(deps.gossip, members).every(({ peer, isDown }) =>
-    peer ? hasVersion('0.5.0', peer.version) : isDown,
-  );
   // An import copies directories only.
   if (!request.import && !existing?.record.importing) {
     settings = await withDataFiles(deps, settings, { operation, existing });
-    if (isUpgraded) settings = { ...settings, stores_configs: true };
+    settings = { ...settings, stores_configs: true };
   }
   // A change of the variables or domains must not move a served container to another network. Nor may
   // a deploy open the port of a private site on the master.
   const mayChangeNetworks =
     !existing?.record.domains.length || (Boolean(request.source) && !hasRestrictedSite(existing.record));
-  if (mayChangeNetworks && isUpgraded) settings = { ...settings, keeps_host_network: true };
+  if (mayChangeNetworks) settings = { ...settings, keeps_host_network: true };
   if (request.variables) {
     const { variables: current, ...others } = settings;
     const scope = { app, owner: owner?.name };
@@ -226,8 +217,6 @@ async function resolveUp(
   const identity = resolveAppIdentity(tenant, stored ?? namedAppSource(app), records);
 
   const members = await deps.members();
-  if (assignedVariablesOf(request).some(isServiceVariable))
-    assertNodesHaveVersion('0.5.0', reportedPeers(deps.gossip, members), 'A variable for one service needs');
   if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)

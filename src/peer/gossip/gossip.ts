@@ -28,19 +28,6 @@ import { createPeerClocks } from './clocks.ts';
 import { createNodeContacts, reachFacts } from './contacts.ts';
 import { createGossipPeers } from './peers.ts';
 
-/** A peer of 0.4.0 checks for these instead of the version. Add none. */
-const CAPABILITIES_FOR_0_4_0 = [
-  'app-settings',
-  'consul-role',
-  'proxy-tls',
-  'data-files',
-  'databases',
-  'lease-confirmation',
-  'rehearsal',
-  'offline-previews',
-  'templates',
-];
-
 /** The average time between two exchanges. Each delay is 0.5 to 1.5 times this. */
 const ROUND_INTERVAL_MS = 1_000;
 
@@ -88,7 +75,6 @@ export function createNodeGossip(deps: {
   const peerFact = {
     version,
     commit: programCommit(),
-    capabilities: CAPABILITIES_FOR_0_4_0,
     architecture: NODE_ARCHITECTURE,
     ...(deps.witness && { witness: true }),
     ...(deps.zone && { zone: deps.zone }),

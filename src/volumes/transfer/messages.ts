@@ -51,7 +51,7 @@ const hello = z.object({
   passing: z.boolean().optional(),
   /** The snapshot is an earlier one, for which no other transfer waits. Version 0.3.0 ignores this. */
   background: z.boolean().optional(),
-  /** The app may run from this data, so R accepts no damaged parent. Version 0.4.0 ignores this. */
+  /** The app may run from this data, so R accepts no damaged parent. */
   precopy: z.boolean().optional(),
   /** The possible parents of an increment, best first. */
   parents: z.array(z.object({ name: snapshot, identity: uuid })).max(5_000),

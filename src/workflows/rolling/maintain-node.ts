@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { ClusterCalls } from '../calls.ts';
 import { prepareDrain } from '../drain.ts';
@@ -162,11 +162,7 @@ async function waitForNode(
 async function restoreCordon({ node, calls, signal }: NodeMaintenance, cordon: string): Promise<void> {
   if (cordon === 'drained') return;
   const set = (value: string) => calls.call('Cordon', { node, cordon: value }, signal);
-  await set(cordon === '' ? 'none' : 'undrained').catch((thrown) => {
-    // A peer of 0.4.0 returns a node to DNS only if its cordon is lifted.
-    if (asCoveyError(thrown).code === 'invalid') return set('none');
-    throw thrown;
-  });
+  await set(cordon === '' ? 'none' : 'undrained');
   if (cordon !== '') await set(cordon);
 }
 

@@ -64,13 +64,13 @@ async function serve(access: NodeAccess): Promise<RpcServer> {
   const { Cluster } = handlersWith({
     Cluster: {
       Users: usersHandler(deps),
-      SetUser: setUserHandler({ ...deps, listPeers: () => [] }),
+      SetUser: setUserHandler(deps),
       RemoveUser: removeUserHandler(deps),
       WhoAmI: whoAmIHandler(deps),
 
       BindUser: bindUserHandler(deps),
       Tokens: tokensHandler(deps),
-      MakeToken: makeTokenHandler({ ...deps, listPeers: () => [] }),
+      MakeToken: makeTokenHandler(deps),
       RemoveToken: removeTokenHandler(deps),
       Apps: appsHandler({ allowedNodes: () => [], memory, follows: memory.follows }),
       async *Watch(_, { signal }) {

@@ -233,14 +233,14 @@ describe('the connection to a node', () => {
       name,
       address: `10.0.0.${name}`,
       state,
-      version: '0.4.0',
+      version: '0.5.0',
       voter: true,
     });
     const nodes = [member('1', 'alive'), member('2', 'failed'), member('3', 'left')];
     const { port } = await startFakePeer({ Nodes: async () => ({ nodes }) });
     expect(await fetchClusterNodes([`127.0.0.1:${port}`], await operator('frank'), signal)).toEqual([
-      { name: '1', address: '10.0.0.1', version: '0.4.0', isAlive: true, isVoter: true, isWitness: false },
-      { name: '2', address: '10.0.0.2', version: '0.4.0', isAlive: false, isVoter: true, isWitness: false },
+      { name: '1', address: '10.0.0.1', version: '0.5.0', isAlive: true, isVoter: true, isWitness: false },
+      { name: '2', address: '10.0.0.2', version: '0.5.0', isAlive: false, isVoter: true, isWitness: false },
     ]);
   });
 

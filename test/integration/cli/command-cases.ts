@@ -28,7 +28,7 @@ export const commandCases: Record<string, Case> = {
     handlers: {
       Apps: async () => ({ apps: [{ name: 'shop' }] }),
       Settings: async () => ({}),
-      Nodes: async () => ({ checksProxyLabels: true }),
+      Nodes: async () => ({ checksAddresses: true }),
       Up: operation,
     },
     lastLine: deployOutcome,
@@ -37,7 +37,7 @@ export const commandCases: Record<string, Case> = {
     args: ['add', 'shop', './exports', '--yes'],
     handlers: {
       Settings: async () => ({ hasSettings: true }),
-      Nodes: async () => ({ checksProxyLabels: true }),
+      Nodes: async () => ({ checksAddresses: true }),
       Up: operation,
     },
     lastLine: deployOutcome,
@@ -46,7 +46,7 @@ export const commandCases: Record<string, Case> = {
     args: ['add', 'shop', 'shop.example.com', '--yes'],
     handlers: {
       Settings: async () => ({ hasSettings: true }),
-      Nodes: async () => ({ checksProxyLabels: true }),
+      Nodes: async () => ({ checksAddresses: true }),
       Up: operation,
     },
     lastLine: deployOutcome,

@@ -126,7 +126,7 @@ export async function startDeployNode(options: {
   };
   const listSnapshots = nodeSnapshotsHandler({ store, engine });
   const facts = {
-    entries: [{ key: 'peer', value: JSON.stringify({ version: '0.4.0', address: '' }) }],
+    entries: [{ key: 'peer', value: JSON.stringify({ version: '0.5.0', address: '' }) }],
   };
   const context = fakeContext({
     node: 'n1',
@@ -165,13 +165,13 @@ export async function startDeployNode(options: {
   const { Cluster } = handlersWith({
     Cluster: {
       Users: usersHandler(deps),
-      SetUser: setUserHandler({ ...deps, listPeers: () => [] }),
+      SetUser: setUserHandler(deps),
       WhoAmI: whoAmIHandler(deps),
       Tokens: tokensHandler(deps),
-      MakeToken: makeTokenHandler({ kv, logger, authority: () => tls.ca, listPeers: () => [] }),
+      MakeToken: makeTokenHandler({ kv, logger, authority: () => tls.ca }),
       Apps: appsHandler(deps),
       App: appHandler(deps),
-      Nodes: async () => ({ checksProxyLabels: true }),
+      Nodes: async () => ({ checksAddresses: true }),
       BaseDomain: async () => ({}),
       Settings: settingsHandler(deps),
       Push: pushHandler(deps),

@@ -51,7 +51,7 @@ async function startPeer(...apps: (App & { origins?: object[] })[]) {
     Apps: async () => ({ apps }),
     History: async () => ({}),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
-    Nodes: async () => ({ checksProxyLabels: true }),
+    Nodes: async () => ({ checksAddresses: true }),
     BaseDomain: async () => ({}),
     async Settings({ app }) {
       if (app === 'private') throw new CoveyError('denied', 'Denied.');

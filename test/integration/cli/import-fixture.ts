@@ -126,7 +126,7 @@ export function serveImportCluster(cluster: FakeImportCluster) {
     BaseDomain: async () => ({}),
     Settings: async () => ({ hasSettings: true }),
     Nodes: async () => ({
-      checksProxyLabels: true,
+      checksAddresses: true,
       nodes: [{ name: 'node1', load: { storeBytes: 1e12, storeFreeBytes: cluster.storeFreeBytes ?? 1e12 } }],
     }),
     async *Push(inputs) {

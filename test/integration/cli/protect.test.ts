@@ -5,11 +5,10 @@ import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 useCertificates();
 
 /** Runs `covey domain protect shop`, and returns the changes that the peer has received. */
-async function protect(args: string[], { isOld = false } = {}) {
+async function protect(args: string[]) {
   const changes: ProtectRequest[] = [];
   const peer = await startFakePeer({
     Apps: async () => ({ apps: [{ name: 'shop' }] }),
-    Nodes: async () => ({ checksAddresses: !isOld }),
     async *Protect(request) {
       if (!request.planOnly) changes.push(request);
       yield { outcome: { app: 'shop' } };
@@ -34,11 +33,10 @@ test('`--from` with `--password` prints the password for the other clients', asy
 });
 
 test.each([
-  [['5432'], 'a port needs `--from`', false],
-  [['--from', ''], 'is not an IP address', false],
-  [['--from', 'office', '--sign-in'], 'needs a newer version', true],
-])('the arguments %j fail with "%s", and change nothing', async (args, message, isOld) => {
-  const { output, exitCode, changes } = await protect(args, { isOld });
+  [['5432'], 'a port needs `--from`'],
+  [['--from', ''], 'is not an IP address'],
+])('the arguments %j fail with "%s", and change nothing', async (args, message) => {
+  const { output, exitCode, changes } = await protect(args);
   expect([exitCode === 0, changes]).toEqual([false, []]);
   expect(output).toContain(message);
 });

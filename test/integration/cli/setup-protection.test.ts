@@ -30,7 +30,7 @@ async function install(
         protections: protect.map((site) => ({ site })),
       })),
     }),
-    Nodes: async () => ({ checksProxyLabels: true }),
+    Nodes: async () => ({ checksAddresses: true }),
     Settings: async () => ({ urls: sites.map(({ url }) => url) }),
     Template: async () => ({
       entry: { catalog: 'lab', name: 'album' },

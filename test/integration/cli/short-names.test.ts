@@ -86,7 +86,7 @@ async function run(
     Up: stream,
     Watch: stream,
     Apps: async () => ({ apps: deployed }),
-    Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }], checksProxyLabels: true }),
+    Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }], checksAddresses: true }),
     Backups: async (request) => ({ ...select(request.app), backups: rows }),
     History: async (request) => ({
       ...select(request.app),

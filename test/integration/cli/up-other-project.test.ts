@@ -53,7 +53,7 @@ async function up(stored: Source | undefined, ...args: string[]) {
       releases: [{ commit: stored?.upload ?? '', deployedAt: running.deployedAt }],
     }),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
-    Nodes: async () => ({ checksProxyLabels: true }),
+    Nodes: async () => ({ checksAddresses: true }),
     BaseDomain: async () => ({}),
     Settings: async ({ compare }) => ({
       hasSettings: true,

@@ -70,7 +70,7 @@ async function run(
     Apps: async () => ({ apps: cluster.app ? [cluster.app] : [] }),
     App: async () => ({ containers: [{ service: 'web' }] }),
     WhoAmI: async () => ({ name: 'alice', role: 'admin' }),
-    Nodes: async () => cluster.nodes ?? { checksProxyLabels: true },
+    Nodes: async () => cluster.nodes ?? { checksAddresses: true },
     BaseDomain: async () => ({}),
     async *Files() {
       yield* [];
@@ -336,7 +336,7 @@ test('covey up is refused with the upgrade path if the peer is too old, even wit
   const plan = { ...PLAN, summary: { ...PLAN.summary, suggestedDomains: ['a.test=web:80'] } };
   const refused = await run(args, { plan, nodes: { nodes: [{ name: 'node2' }] } });
   expect(refused).toMatchObject({
-    stderr: expect.stringContaining('Upgrade to 0.4.0 first'),
+    stderr: expect.stringContaining('Upgrade to 0.5.0 first'),
     requests: [{ planOnly: true }],
   });
   expect(await run(args, { plan })).toMatchObject({ exitCode: 0, requests: [{}, { planOnly: false }] });

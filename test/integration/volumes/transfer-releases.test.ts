@@ -8,6 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { withCheckout } from '../../../lab/past-peer.ts';
 import { RELEASES } from '../../../lab/releases.ts';
 import { root } from '../../../lab/settings.ts';
+import { isUnsupportedVersion } from '../../../src/lib/peer-versions.ts';
 import { createRateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 import {
   digest,
@@ -53,7 +54,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
   const hasSideProgram = version !== '0.1.0' && version !== '0.2.0';
   const sideProgram = hasSideProgram ? 'bench/handoff/side-main.ts' : 'bench/handoff.ts';
   /** Peers work only with the previous release, so the oldest ones need no fallback to a full copy. */
-  const checksFallback = hasSideProgram && version !== '0.3.0';
+  const checksFallback = !isUnsupportedVersion(version);
 
   /** Sends a full copy and an increment to `port`, and checks the replica after each. */
   async function expectTransfers(
@@ -77,18 +78,11 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
     }
   }
 
-  /** Damages the replicas, and checks that a change arrives within `attempts` calls of `send`. */
-  async function expectFallback(
-    one: Node,
-    two: Node,
-    attempts: number,
-    send: (snapshot: string) => Promise<unknown>,
-  ) {
+  /** Damages the replicas, and checks that a change still arrives. */
+  async function expectFallback(one: Node, two: Node, send: (snapshot: string) => Promise<unknown>) {
     for (const { name } of await two.store.snapshots('db')) await loseFile(two, name, 'log');
     await renameFile(one, 'log');
     const snapshot = await one.store.snapshot('db');
-    for (let failed = 1; failed < attempts; failed++)
-      await expect(send(snapshot)).rejects.toThrow('btrfs receive');
     await send(snapshot);
     expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
   }
@@ -101,9 +95,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         return execa(process.execPath, [sideProgram, 'send', directory, ...args], { cwd, input: snapshot });
       };
       await expectTransfers(one, two, two.port, send, version === '0.2.0');
-      // Later senders retry a failed increment within the same transfer.
-      const attempts = version === '0.4.0' ? 4 : 1;
-      if (checksFallback) await expectFallback(one, two, attempts, (snapshot) => send(snapshot, two.port));
+      if (checksFallback) await expectFallback(one, two, (snapshot) => send(snapshot, two.port));
     }));
 
   it('receives a full copy and an increment from this version', () =>
@@ -115,7 +107,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         const send = (snapshot: string, port = Number(`${listening}`)) =>
           handOver(one, two, { snapshot, port, times, pace: createRateLimiter(RATE), leastPart: 4 * MB });
         await expectTransfers(one, two, Number(`${listening}`), send);
-        if (checksFallback) await expectFallback(one, two, 1, send);
+        if (checksFallback) await expectFallback(one, two, send);
       } finally {
         receiver.stdin.end();
         await receiver;

@@ -27,11 +27,13 @@ function planWith(connection: object, request: object): Promise<object[]> {
 }
 
 test.each([
-  ['0.3.0', 'rejected'],
-  ['0.4.0', 'fulfilled'],
+  ['0.4.0', 'rejected'],
+  ['0.5.0', 'fulfilled'],
 ])('with a peer of %s, the plan of an `Up` is %s', async (version, status) => {
   const call = async ({ path }: { path: string }) =>
-    path.endsWith('/Nodes') ? { checksProxyLabels: version !== '0.3.0' } : { plan: {} };
+    path.endsWith('/Nodes')
+      ? { checksProxyLabels: true, checksAddresses: version !== '0.4.0' }
+      : { plan: {} };
   expect(await Promise.allSettled([planWith({ call }, { up: { unpublish: [80] } })])).toMatchObject([
     { status, ...(status === 'rejected' && { reason: { code: 'refused' } }) },
   ]);
@@ -51,11 +53,4 @@ test.each([
       warnings: ['The domain stays.'],
     },
   ]);
-});
-
-test('a rule with addresses is not sent to a peer that would ignore them', async () => {
-  const connection = { call: async () => ({ checksProxyLabels: true }) };
-  const { operations } = createUiSession({ connection: async () => connection, discard: () => undefined });
-  operations.start('Protect', { app: 'shop', access: 'sign-in', from: ['office'] });
-  await expect.poll(() => operations.all.get()[0]?.error).toMatchObject({ code: 'refused' });
 });

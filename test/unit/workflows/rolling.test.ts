@@ -34,7 +34,6 @@ function createCluster(apps = [app('blog'), app('shop', { slave: 'c' })]) {
     apps,
     nodes,
     log: [],
-    isOld: false,
     /** The states that the cordon has had. */
     cordons: new Set(),
     kinds: [],
@@ -57,7 +56,6 @@ function createCluster(apps = [app('blog'), app('shop', { slave: 'c' })]) {
     Plan: () => ({ plan: state.plan }),
     WithdrawTraffic: () => ({ pending: [], done: [], warnings: [], waitMs: 0 }),
     Cordon: ({ cordon }) => {
-      if (cordon === 'undrained' && state.isOld) throw new CoveyError('invalid', 'The value is invalid.');
       const isLifted = cordon === 'none' || (cordon === 'undrained' && nodes[0].cordon !== 'cordoned');
       nodes[0].cordon = isLifted ? '' : nodes[0].cordon || cordon;
       state.cordons.add(nodes[0].cordon);
@@ -117,14 +115,11 @@ function createCluster(apps = [app('blog'), app('shop', { slave: 'c' })]) {
 
 const COMPLETE_RUN = ['blog to b', 'shop to c', 'work with 0 apps', 'blog to a', 'shop to a'];
 
-it.each([
-  [false, ['cordoned']],
-  [true, ['cordoned', '']],
-])("lifts an operator's cordon for a moment only if the peer is old: %s", async (isOld, cordons) => {
+it("never lifts an operator's cordon", async () => {
   const cluster = createCluster();
-  Object.assign(cluster, { isOld }).nodes[0].cordon = 'cordoned';
+  cluster.nodes[0].cordon = 'cordoned';
   await cluster.maintain();
-  expect([[...cluster.cordons], cluster.nodes[0].cordon]).toEqual([cordons, 'cordoned']);
+  expect([[...cluster.cordons], cluster.nodes[0].cordon]).toEqual([['cordoned'], 'cordoned']);
 });
 
 it.each(['', 'cordoned', 'drained'])(
@@ -255,7 +250,7 @@ it.each([
   'the plan for all nodes lists an app with unreplicated data (downtime allowed: %s)',
   async (allowsDowntime, problems) => {
     const { calls, nodes, log } = createCluster([app('wiki', { unreplicated: ['/srv/wiki'] })]);
-    const all = nodes.map((node) => ({ node: { ...node, voter: true }, facts: { version: '0.4.0' } }));
+    const all = nodes.map((node) => ({ node: { ...node, voter: true }, facts: { version: '0.5.0' } }));
     const job = { describe: () => 'upgrade', problem: ignore };
     const plan = await planRolling(
       job,
@@ -268,12 +263,12 @@ it.each([
 );
 
 it.each([
-  ['its peer', { node: { name: 'b', version: '0.3.0' }, facts: { version: '' } }],
-  ['its files, because its peer is down', { node: { name: 'b', version: '' }, facts: { version: '0.3.0' } }],
+  ['its peer', { node: { name: 'b', version: '0.4.0' }, facts: { version: '' } }],
+  ['its files, because its peer is down', { node: { name: 'b', version: '' }, facts: { version: '0.4.0' } }],
 ])(
   'a rolling command has only the upgrade path as its problem if a node is too old by %s',
   async (_, old) => {
-    const all = [{ node: { name: 'a', version: '0.4.0' }, facts: { version: '0.4.0' } }, old];
+    const all = [{ node: { name: 'a', version: '0.5.0' }, facts: { version: '0.5.0' } }, old];
     const job = { describe: () => 'upgrade', problem: ignore };
     for (const isResumed of [false, true]) {
       const { problems } = await planRolling(
@@ -281,7 +276,7 @@ it.each([
         { calls: {}, all, pending: all, allowsDowntime: true, isResumed },
         signal,
       );
-      expect(problems).toEqual([expect.stringMatching(/but b runs 0\.3\.0\. Upgrade to 0\.4\.0 first/)]);
+      expect(problems).toEqual([expect.stringMatching(/but b runs 0\.4\.0\. Upgrade to 0\.5\.0 first/)]);
     }
   },
 );

@@ -113,7 +113,7 @@ function choiceFault({ path, kind, inSource }: BoundPath, use: PathUse): string 
       ? undefined
       : `${path} cannot stay on the node, because each release has a new copy of the source. Mount an absolute path instead, or use \`--data ${shellQuote(path)}\`.`;
   if (kind === 'file')
-    return `${path} cannot be stored in a volume, because it is a single file. Mount the directory that contains it instead. \`--data\` accepts a file once all nodes run covey 0.4.0, unless the app belongs to a tenant.`;
+    return `${path} cannot be stored in a volume, because it is a single file. Mount the directory that contains it instead. \`--data\` accepts a file unless the app belongs to a tenant.`;
   return containsProject(path) && inSource !== undefined
     ? `${path} cannot be stored in a volume, because it contains the compose file. Name the subdirectory that has the data, as in \`--${use} ./uploads\`.`
     : undefined;

@@ -1,7 +1,6 @@
 import { appNameFrom, assertNewAppName } from '../../../app/settings/name.ts';
 import { defaultDriver } from '../../../config/schema.ts';
 import { CoveyError } from '../../../lib/errors.ts';
-import { assertAddressesSupported } from '../../../rpc/address-support.ts';
 import { assertPeerSupported } from '../../../rpc/peer-support.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { listApps, loadAppSettings } from '../../names/resolve.ts';
@@ -69,7 +68,6 @@ export async function analyzeImport(context: ImportContext, scratch: string): Pr
   const analysis = await analyzeDirectory(source, { ...app, prompt }, signal);
   assertDeployable({ ...analysis, result: { ...analysis.result, dir: importSourceOf(context) } });
   await assertPeerSupported(session);
-  if (flags.protectFrom) await assertAddressesSupported(session);
   if (flags.rehearse) {
     assertOnlyChosenStorage(analysis.result.summary?.paths ?? [], flags.share ?? []);
     assertOnlyChosenHosts(

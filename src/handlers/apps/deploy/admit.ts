@@ -67,7 +67,7 @@ export async function admitRelease(
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
-  const record = withRequestedProtection(deps.gossip, deploy, next);
+  const record = withRequestedProtection(deploy, next);
   if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
   const architectureWarnings = await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
   return { ...deploy, record, quotaWarnings, architectureWarnings };

@@ -30,7 +30,7 @@ export const copyResultSchema = z.object({
   found: z.string(),
   /** With `expected`: the time from the start of the awaited services until the copy was ready, in ms. */
   startupMs: z.number().optional(),
-  /** Only for a failover test. Version 0.4.0 omits it. */
+  /** Only for a failover test. */
   comparison: replicaComparisonSchema.optional(),
   /** Warnings for the caller. The copy responded despite them. */
   warnings: z.array(z.string()),

@@ -1,9 +1,6 @@
 import { type AppProtection, clientAddressesOf } from '../../../app/protection.ts';
 import { loadAddressListNames } from '../../../cluster/address-lists.ts';
-import { hasVersion, type PeerReports, reportedPeers } from '../../../cluster/node-support.ts';
-import type { AppRecords } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
-import type { Member } from '../../../consul/members.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
@@ -57,25 +54,4 @@ export async function missingAddressListWarnings(
       fix: creationHint(name),
     }),
   );
-}
-
-/**
- * An older peer would open a protected port to everyone, and reject the listed clients of a site.
- * @throws CoveyError `refused`, naming the nodes
- */
-export function assertAddressRulesSupported(
-  gossip: PeerReports,
-  { members, records }: { members: readonly Member[]; records: AppRecords },
-): void {
-  // The report of a node that is down can be lost. An existing rule shows that the node has passed this check.
-  const hasPassed = records.readable.some(({ record }) => clientAddressesOf(record).length > 0);
-  const older = reportedPeers(gossip, members)
-    .filter(({ peer, isDown }) => (peer ? !hasVersion('0.5.0', peer.version) : !(isDown && hasPassed)))
-    .map(({ member }) => member.name);
-  if (older.length > 0)
-    throw new CoveyError(
-      'refused',
-      `A protection by address needs a newer version of covey on ${older.join(', ')}, because every node must enforce it.`,
-      { hint: 'Finish the upgrade of the cluster, and start the nodes that are down.' },
-    );
 }

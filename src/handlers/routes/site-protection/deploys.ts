@@ -1,15 +1,11 @@
 import { userSettingsOf } from '../../../app/model.ts';
-import { clientAddressesOf, type ProtectionRule } from '../../../app/protection.ts';
+import type { ProtectionRule } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
-import type { PeerReports } from '../../../cluster/node-support.ts';
-import type { AppRecords } from '../../../cluster/records.ts';
-import type { Member } from '../../../consul/members.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
-import { assertAddressRulesSupported } from './address-rules.ts';
 import { assertPortsStayProtected } from './port-rules.ts';
 import { requestedProtectionRule, signInRule } from './protection-rules.ts';
 import { protectionWarnings } from './warnings.ts';
@@ -58,20 +54,14 @@ interface ProtectedDeploy {
   };
   old?: AppRecord | undefined;
   release: Pick<Release, 'host' | 'summary'>;
-  members: readonly Member[];
-  records: AppRecords;
 }
 
 /**
  * Returns the deploy's record with the requested rules, and reports what they do not protect.
  * Without requested rules, the record retains those that it has carried over.
- * @throws CoveyError `refused` if a node would ignore new rules, or the release would evade one
+ * @throws CoveyError `refused` if the release would evade a rule
  */
-export function withRequestedProtection(
-  gossip: PeerReports,
-  deploy: ProtectedDeploy,
-  record: AppRecord,
-): AppRecord {
+export function withRequestedProtection(deploy: ProtectedDeploy, record: AppRecord): AppRecord {
   const { operation, spec, old, release } = deploy;
   const { protection: _, port_protection: __, ...unprotected } = record;
   const rules = spec.protection ?? record.protection ?? [];
@@ -81,8 +71,6 @@ export function withRequestedProtection(
     ...(rules.length > 0 && { protection: rules }),
     ...(portRules.length > 0 && { port_protection: portRules }),
   };
-  if (clientAddressesOf({ protection: spec.protection, port_protection: spec.portProtection }).length > 0)
-    assertAddressRulesSupported(gossip, deploy);
   const published = release.host?.ports ?? [];
   // Only the summary has the ports of a service on the host network.
   const onMaster = (release.summary?.ports ?? []).flatMap(({ service, published: text, protocol, reach }) => {

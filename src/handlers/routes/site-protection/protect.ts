@@ -20,7 +20,7 @@ import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import { assertAddressListsUsable, assertAddressRulesSupported } from './address-rules.ts';
+import { assertAddressListsUsable } from './address-rules.ts';
 import { assertProtectablePort, withPortRule } from './port-rules.ts';
 import { requestedProtectionRule, withProtectionRule } from './protection-rules.ts';
 import { replacedRuleWarnings } from './replaced-rules.ts';
@@ -43,8 +43,6 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
           const { signal, tenant } = operation;
           const records = await loadRecords(deps.kv, signal);
           const existing = findApp(records, app);
-          if (rule && from.length > 0)
-            assertAddressRulesSupported(deps.gossip, { members: await deps.members(), records });
           await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
           const record =
             port === undefined
@@ -65,10 +63,7 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
     });
 }
 
-/**
- * Returns the port that the request names, in `port` or in `site`. Clients prefer `site`, because a peer
- * of 0.4.0 ignores `port`, and would make all sites public. Errors: `invalid`.
- */
+/** Returns the port that the request names, in `port` or in `site`. Errors: `invalid`. */
 function requestedPort({ site, port, access }: ProtectRequest): number | undefined {
   if (port !== 0 && site !== '' && site !== String(port))
     throw new CoveyError('invalid', 'A site and a port cannot be protected in one request.', {

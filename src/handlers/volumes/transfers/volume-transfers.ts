@@ -33,7 +33,7 @@ import { type LiveFilesRequest, sendLiveFiles } from '../last-state/send-files.t
 /** Sends volumes to other nodes and receives volumes from them. */
 export interface VolumeTransfers {
   handOff: SendVolumeToNode;
-  /** See `sendLiveFiles`. It fails if the other node is older than version 0.4.0. */
+  /** See `sendLiveFiles`. */
   sendFiles(to: string, request: LiveFilesRequest, signal: AbortSignal): Promise<Record<string, string>>;
   /** Returns whether another node is known to have the snapshot too. */
   isShared(snapshot: string, node: string): boolean;

@@ -18,14 +18,14 @@ function problemsOf(action: NodeSetupAction, installed: string, ofCluster = ''):
 }
 
 it('the upgrade of a single node must not skip a version', async () => {
-  expect(await problemsOf('upgrade', '0.3.0')).toEqual([
-    expect.stringMatching(/n3 runs 0\.3\.0\. Upgrade to/),
+  expect(await problemsOf('upgrade', '0.4.0')).toEqual([
+    expect.stringMatching(/n3 runs 0\.4\.0\. Upgrade to/),
   ]);
-  for (const version of ['0.4.0', '0.5.0']) expect(await problemsOf('upgrade', version)).toEqual([]);
+  for (const version of ['0.5.0', '0.6.0']) expect(await problemsOf('upgrade', version)).toEqual([]);
 });
 
 it('a machine cannot join a cluster with a node that is too old, but a running node can be set up again', async () => {
-  expect(await problemsOf('add', '', '0.3.0')).toEqual([expect.stringContaining('n1 runs 0.3.0')]);
-  expect(await problemsOf('add', '', '0.4.0')).toEqual([]);
-  expect(await problemsOf('add', '0.3.0', '0.3.0')).toEqual([]);
+  expect(await problemsOf('add', '', '0.4.0')).toEqual([expect.stringContaining('n1 runs 0.4.0')]);
+  expect(await problemsOf('add', '', '0.5.0')).toEqual([]);
+  expect(await problemsOf('add', '0.4.0', '0.4.0')).toEqual([]);
 });

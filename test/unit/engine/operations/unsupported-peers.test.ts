@@ -10,7 +10,7 @@ interface Scenario extends Partial<OperationRequest> {
   state?: string;
 }
 
-function check({ version = '0.3.0', state = 'alive', ...fields }: Scenario): Promise<void> {
+function check({ version = '0.4.0', state = 'alive', ...fields }: Scenario): Promise<void> {
   const entries = [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }];
   const shop = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', slave: 'n2' });
   const deps = fakeContext({
@@ -33,13 +33,13 @@ it.each<[string, Scenario]>([
 ])('a node that is too old blocks %s', async (_, scenario) => {
   await expect(check(scenario)).rejects.toMatchObject({
     code: 'refused',
-    message: expect.stringContaining('n2 runs 0.3.0'),
-    hint: expect.stringContaining('Upgrade to 0.4.0 first'),
+    message: expect.stringContaining('n2 runs 0.4.0'),
+    hint: expect.stringContaining('Upgrade to 0.5.0 first'),
   });
 });
 
 it.each<[string, Scenario]>([
-  ['the node runs the previous release', { version: '0.4.0' }],
+  ['the node runs the previous release', { version: '0.5.0' }],
   ['the old node has left', { state: 'left' }],
   ['the old node is down and has no part of the app', { state: 'failed', app: 'blog' }],
   ['it is a failover', { isTakeover: true }],

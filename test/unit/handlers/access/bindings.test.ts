@@ -27,7 +27,6 @@ function cluster(...users: string[]) {
     memory: fakeMemory({}),
     members: async () => [],
     authority: () => pem,
-    listPeers: () => [],
   };
   const sessions = createLoginSessions(deps);
   const bind = (subject: string, name: string, role?: StaffRole, issuer = ISSUER) =>

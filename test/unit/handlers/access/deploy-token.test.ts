@@ -3,7 +3,6 @@ import { authenticateCaller, parseAccessData } from '../../../../src/access/auth
 import { isInDeployScope } from '../../../../src/access/deploy-token.ts';
 import { matchesTokenHash, readToken } from '../../../../src/access/token.ts';
 import { recordSchema } from '../../../../src/app/record.ts';
-import type { ReportedPeer } from '../../../../src/cluster/node-support.ts';
 import { deployScopeError } from '../../../../src/engine/operations/deploy-scope.ts';
 import { commonRequestFields } from '../../../../src/engine/operations/request.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
@@ -13,7 +12,6 @@ import { createWarning } from '../../../../src/lib/warnings.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
 import { createCaCertificate } from '../../../support/ca-certificate.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
-import { OLDER_PEER } from '../../../support/older-peer.ts';
 import { callAs, foreignApps, guardedCluster, limits, ownApp, records } from '../../../support/tenants.ts';
 
 const ca = await createCaCertificate();
@@ -33,11 +31,7 @@ const SITE = {
 const keys = { 'app/site': JSON.stringify(SITE) };
 
 /** Creates a token with the real handler, and returns functions that use it. */
-async function createToken(
-  user: string,
-  deployApp: string,
-  { allowHostAccess = false, peers = [] as ReportedPeer[] } = {},
-) {
+async function createToken(user: string, deployApp: string, { allowHostAccess = false } = {}) {
   const kv = fakeKv();
   for (const [name, value] of Object.entries(users)) kv.write(`covey/users/${name}`, value);
   for (const [name, value] of Object.entries({ ...records, site: SITE }))
@@ -46,7 +40,6 @@ async function createToken(
     kv,
     logger: createLogger({ level: 'silent' }),
     authority: () => ca,
-    listPeers: () => peers,
   });
   const caller = { name: 'root', role: 'admin' } as const;
   const { text = '', notices } = await handler(
@@ -203,16 +196,10 @@ describe('the right to add access to the node', () => {
   });
 
   test('is stored like a token of 0.4.0, which therefore keeps it', async () => {
-    const trusted = await createToken('root', 'site', { allowHostAccess: true, peers: [OLDER_PEER] });
+    const trusted = await createToken('root', 'site', { allowHostAccess: true });
     expect(JSON.parse(trusted.stored).deploy).toEqual({ app: 'site', app_created_at: 0 });
     expect(scopeOf(trusted)).not.toHaveProperty('isRestricted');
     expect(isValidOnOlderPeer(trusted)).toBe(true);
-  });
-
-  test('is required while a node has an older version', async () => {
-    await expect(createToken('root', 'site', { peers: [OLDER_PEER] })).rejects.toThrow(
-      'newer version of covey on n2',
-    );
   });
 
   test('is rejected for a token that is not a deploy token', async () => {

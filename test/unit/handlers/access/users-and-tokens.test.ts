@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import type { ReportedPeer } from '../../../../src/cluster/node-support.ts';
 import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/SetUserRequest.ts';
 import type { TenantDisk } from '../../../../src/generated/covey/v1/TenantDisk.ts';
 import {
@@ -19,21 +18,12 @@ import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { createCaCertificate } from '../../../support/ca-certificate.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakeMemory } from '../../../support/memory.ts';
-import { OLDER_PEER } from '../../../support/older-peer.ts';
 import { limits, ownApp, records } from '../../../support/tenants.ts';
 
 const pem = await createCaCertificate();
 const call: CallContext = { signal: new AbortController().signal, caller: { name: 'alice', role: 'admin' } };
 
-function cluster({
-  ca = pem,
-  tenants = [],
-  peers = [],
-}: {
-  ca?: string;
-  tenants?: TenantDisk[];
-  peers?: ReportedPeer[];
-} = {}) {
+function cluster({ ca = pem, tenants = [] }: { ca?: string; tenants?: TenantDisk[] } = {}) {
   const kv = fakeKv();
   const cached = fakeMemory({
     nodes: [{ name: 'n1', tenants }, { name: 'n2' }],
@@ -53,7 +43,6 @@ function cluster({
     logger,
     members: async () => [...memory.members()],
     authority: () => ca,
-    listPeers: () => peers,
   };
   return {
     kv,
@@ -268,9 +257,5 @@ describe('a site user', () => {
     { email: 'ben@example.com\r\nRemote-User: root' },
   ])('is rejected with %j', async (fields) => {
     await expect(cluster().set({ ...ben, ...fields })).rejects.toMatchObject({ code: 'invalid' });
-  });
-
-  test('cannot be added while a node has an older version', async () => {
-    await expect(cluster({ peers: [OLDER_PEER] }).set(ben)).rejects.toThrow('newer version of covey on n2');
   });
 });

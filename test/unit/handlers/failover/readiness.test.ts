@@ -214,18 +214,3 @@ it('only other reachable nodes count as reaching the master', () => {
   expect(reachedBy([node('node3', { reach, reachable: false })])).toEqual([]);
   expect(reachedBy([node('node3', { reach: [{ node: 'node1', reached: false }] })])).toEqual([]);
 });
-
-it.each([
-  ['blocks the failover from a master of version 0.4.0', '0.4.0', true],
-  ['allows the failover from a current master', '0.5.0', false],
-  ['blocks the failover from a master whose version is unknown', '', true],
-])('a replica from the time of an interrupted deploy %s', (_, version, expected) => {
-  const memory = fakeMemory({
-    ...ready,
-    nodes: ready.nodes?.map((each) => (each.name === 'node1' ? { ...each, version } : each)),
-  });
-  const dataChange = { nodes: ['node1'], since: now - 90_000 };
-  const unfinished = { startedOn: ['node1'], dataChange, isRollbackUnsent: false };
-  const app = { name: 'a', record: parseRecord('a', record()) };
-  expect(failoverSituationOf(memory, app, now, unfinished)?.mayHaveWrongData).toBe(expected);
-});

@@ -102,16 +102,6 @@ test.each([
   expect(await links()).toEqual(before);
 });
 
-test('a link is rejected while a node has an older version, but can be removed', async () => {
-  const { link, links } = createCluster({ pg: PG, reader: READER }, { version: '0.4.0' });
-  await expect(link({ port: 1 })).rejects.toMatchObject({
-    code: 'refused',
-    message: expect.stringContaining('n1'),
-  });
-  await link({ remove: true });
-  expect(await links()).toEqual([]);
-});
-
 test('a link whose target has another owner now is replaced', async () => {
   const { link, links } = createCluster({ pg: { ...PG, owner: 'bob' }, reader: READER });
   await link();

@@ -9,10 +9,10 @@ const noticesFor = (...nodes: { version: string; commit?: string }[]) =>
 it.each([
   [
     'versions',
-    [{ version: '0.4.0' }, { version: '0.5.0' }, { version: '0.4.0' }],
-    '0.4.0 on n1, n3; 0.5.0 on n2',
+    [{ version: '0.5.0' }, { version: '0.6.0' }, { version: '0.5.0' }],
+    '0.5.0 on n1, n3; 0.6.0 on n2',
   ],
-  ['commits', [{ version: '0.4.0' }, { version: '0.4.0', commit: 'abc' }], '0.4.0 on n1; 0.4.0 (abc) on n2'],
+  ['commits', [{ version: '0.5.0' }, { version: '0.5.0', commit: 'abc' }], '0.5.0 on n1; 0.5.0 (abc) on n2'],
 ])('nodes with different %s are listed in a notice with the upgrade command', (_, nodes, groups) => {
   expect(noticesFor(...nodes)).toMatchObject([
     {
@@ -25,23 +25,23 @@ it.each([
 });
 
 it('there is no notice if all nodes that report a version have the same one', () => {
-  expect(noticesFor({ version: '0.4.0' }, { version: '' }, { version: '0.4.0' })).toEqual([]);
+  expect(noticesFor({ version: '0.5.0' }, { version: '' }, { version: '0.5.0' })).toEqual([]);
 });
 
 it('a node before the previous release is a problem with the upgrade path', () => {
-  expect(noticesFor({ version: '0.5.0' }, { version: '0.3.0' })).toMatchObject([
+  expect(noticesFor({ version: '0.6.0' }, { version: '0.4.0' })).toMatchObject([
     {
       reason: 'peer-too-old',
       severity: 'error',
-      message: expect.stringContaining('n2 runs 0.3.0'),
-      fix: expect.stringContaining('Upgrade to 0.4.0 first'),
+      message: expect.stringContaining('n2 runs 0.4.0'),
+      fix: expect.stringContaining('Upgrade to 0.5.0 first'),
     },
   ]);
 });
 
 it.each([
-  ['0.3.0', { state: 'warning', hint: expect.stringContaining('Upgrade to 0.4.0 first') }],
-  ['0.4.0', { state: 'ok' }],
+  ['0.4.0', { state: 'warning', hint: expect.stringContaining('Upgrade to 0.5.0 first') }],
+  ['0.5.0', { state: 'ok' }],
   ['', { state: 'ok' }],
 ])('the doctor checks a node that reports the version "%s"', async (version, finding) => {
   const check = peerVersionsCheck(() => [{ name: 'n2', version }]);

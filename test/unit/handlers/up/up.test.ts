@@ -44,8 +44,6 @@ const BLOG = 'blog_main.12345';
 const blog = { ...placed, repo_url: 'https://git.example.com/blog', branch: 'main' };
 
 interface ClusterOptions {
-  /** The version of the peers. The default is the previous release. */
-  version?: string;
   /** Nodes that are too old, whose report is missing, and that are down. */
   older?: string[];
   unknown?: string[];
@@ -135,7 +133,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
   const stateOf = (name: string) => {
-    const version = older.includes(name) ? '0.3.0' : (options.version ?? '0.4.0');
+    const version = older.includes(name) ? '0.4.0' : '0.5.0';
     return { entries: [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }] };
   };
   const states = new Map(
@@ -225,18 +223,9 @@ describe('Up', () => {
   describe("a service's variable", () => {
     const generating = (name: string) => ({ variables: { files: [], set: [], unset: [], generate: [name] } });
 
-    test('is rejected while a node would not pass it to the service', async () => {
-      const cluster = createCluster({ shop });
-      await expect(cluster.up(generating('web:KEY'))).rejects.toMatchObject({
-        code: 'refused',
-        message: expect.stringContaining('n1, n2, n3'),
-      });
-      expect(cluster.locked).toEqual([]);
-    });
-
     test('is rejected if the request names an unknown service, but not if an earlier one did', async () => {
       const summary = { services, unusedVariables: ['wbe:KEY'] };
-      const cluster = createCluster({ shop }, { version: '0.5.0', summary });
+      const cluster = createCluster({ shop }, { summary });
       await expect(cluster.up(generating('wbe:KEY'))).rejects.toMatchObject({
         code: 'not-found',
         message: expect.stringContaining('no service wbe'),
@@ -269,7 +258,7 @@ describe('Up', () => {
     ['a protection, but no domain', true, { protection, domains: [] }],
   ])('an app of 0.4.0 with %s may move to the host network: %s', async (_, expected, fields) => {
     const record = { ...shop, domains: ['shop.example.com'], ...fields };
-    const cluster = createCluster({ shop: record }, { version: '0.5.0' });
+    const cluster = createCluster({ shop: record });
     await cluster.up({ source: git });
     expect(cluster.fetched()?.settings?.settings.keeps_host_network ?? false).toBe(expected);
   });
@@ -415,6 +404,8 @@ describe('Up', () => {
     expect(cluster.fetched()?.settings?.settings).toEqual({
       ...changeSettings(undefined, { paths }),
       adopted: true,
+      keeps_host_network: true,
+      stores_configs: true,
       finds_data_files: true,
     });
   });
@@ -430,8 +421,8 @@ describe('Up', () => {
     const cluster = createCluster({}, { older: ['n2', 'n3'] });
     await expect(cluster.up({ source: upload })).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringContaining('n2 runs 0.3.0, n3 runs 0.3.0'),
-      hint: expect.stringContaining('Upgrade to 0.4.0 first'),
+      message: expect.stringContaining('n2 runs 0.4.0, n3 runs 0.4.0'),
+      hint: expect.stringContaining('Upgrade to 0.5.0 first'),
     });
     expect([cluster.locked, cluster.steps]).toEqual([[], []]);
   });

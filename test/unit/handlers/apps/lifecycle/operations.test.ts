@@ -73,7 +73,7 @@ function cluster(fields: object, world: World = {}) {
   const actions = new Map<string, Action>();
   const undone: string[] = [];
   const peerFact = {
-    version: world.version ?? '0.4.0',
+    version: world.version ?? '0.5.0',
     address: '',
   };
   const state = { entries: [{ key: 'peer', value: JSON.stringify(peerFact) }] };
@@ -299,7 +299,7 @@ it.each<[string, 'stop' | 'start' | 'restart', object, World, object, string, st
   ['an unknown app', 'stop', {}, {}, { app: 'blog' }, 'not-found', 'blog'],
   ['an unknown service', 'stop', {}, {}, { services: ['constructor'] }, 'not-found', 'constructor'],
   ['a master that is down', 'stop', {}, { down: ['n1'] }, {}, 'refused', 'n1'],
-  ['a node with too old a version', 'stop', {}, { version: '0.3.0' }, {}, 'refused', 'runs 0.3.0'],
+  ['a node with too old a version', 'stop', {}, { version: '0.4.0' }, {}, 'refused', 'runs 0.4.0'],
   ['a start during an import', 'start', IMPORTING, {}, {}, 'refused', 'root@old'],
   ['a restart during an import', 'restart', IMPORTING, {}, {}, 'refused', 'root@old'],
   [

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { describePreview } from '../../../../../src/app/preview.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
-import type { PeerReports } from '../../../../../src/cluster/node-support.ts';
 import { missingAddressListWarnings } from '../../../../../src/handlers/routes/site-protection/address-rules.ts';
 import {
   previewProtection,
@@ -46,24 +45,12 @@ test('an app that is being imported has no previews', () => {
   expect(describe).toThrow('its import has not finished');
 });
 
-test('new rules with addresses are refused while a node runs 0.4.0, and existing ones are carried over', () => {
-  const entries = [{ key: 'peer', value: JSON.stringify({ version: '0.4.0', address: '' }) }];
-  const gossip = { states: () => new Map([['n1', { entries }]]), contacts: () => new Map() };
+test('a deploy carries over the rules, unless the request has its own', () => {
   const deploy = (spec: object, fields: object) =>
     withRequestedProtection(
-      gossip as unknown as PeerReports,
-      {
-        operation: { app: 'shop', emit: () => undefined },
-        spec,
-        release: {},
-        members: [{ name: 'n1', address: '', state: 'alive' }],
-        records: { readable: [], unreadable: [] },
-      },
+      { operation: { app: 'shop', emit: () => undefined }, spec, release: {} },
       recordWith(fields),
     );
-  expect(() => deploy({ protection: [{ ...rule, from: ['192.0.2.0/24'] }] }, {})).toThrow(
-    'needs a newer version of covey on n1',
-  );
   expect(deploy({}, protectedApp).protection).toEqual([rule]);
   expect(deploy({ protection: [] }, protectedApp)).not.toHaveProperty('protection');
 });

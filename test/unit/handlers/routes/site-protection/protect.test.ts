@@ -127,13 +127,6 @@ test('a port stays protected when all sites become public, until a request names
   expect((await stored()).port_protection).toEqual([]);
 });
 
-test('addresses are refused while a node has version 0.4.0', async () => {
-  const { protect } = createCluster({ version: '0.4.0' });
-  await expect(protect({ from: ['office'] })).rejects.toThrow(
-    'by address needs a newer version of covey on n1',
-  );
-});
-
 const withPassword = { access: 'password', password: PASSWORD };
 const onlyOffice = { access: 'addresses', from: ['office'] };
 
