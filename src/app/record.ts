@@ -53,6 +53,8 @@ export const recordSchema = z.looseObject({
   haproxy: orEmpty(z.unknown()),
   /** Service -> name of its container. */
   ct: orEmpty(text),
+  /** The release's routes as data. Read them with `routesOf`, which ignores invalid and outdated ones. */
+  routes: z.unknown().optional(),
   /** Full names of the replicated volumes. */
   volumes: z
     .array(text)

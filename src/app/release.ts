@@ -6,6 +6,7 @@ import { cronSchema, updateSchema } from './definition/cron.ts';
 import { followingSchema } from './definition/following.ts';
 import { hostNeedsSchema } from './definition/host-needs.ts';
 import { takeoverSchema } from './definition/takeover.ts';
+import { releaseRoutesSchema } from './entrances/routes.ts';
 import { outsideSchema } from './outside-resources.ts';
 import { appSummarySchema } from './settings/summary.ts';
 
@@ -57,6 +58,10 @@ export const releaseSchema = z.object({
   domains: z.array(z.string()),
   /** The merged HAPROXY of all services, with `ct` filled in. Empty if there is none. */
   haproxy: z.record(z.string(), z.unknown()),
+  /** Every way into its containers. A master of 0.5.0 sends none. */
+  routes: releaseRoutesSchema.optional(),
+  /** The same for the release that runs on the node, if that was read. Its record may know only a part. */
+  runningRoutes: releaseRoutesSchema.optional(),
   hasUpdateScript: z.boolean(),
   hasPostMigrateScript: z.boolean(),
   /** URLs to check besides the site addresses. */

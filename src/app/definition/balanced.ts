@@ -6,7 +6,7 @@ import { isHaproxyIdentifier } from '../../render/haproxy/line.ts';
 import type { ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { containerName } from './compose.ts';
-import { routesOf } from './service-routes.ts';
+import { routeTextsOf } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
 
 /** The label that runs a service on several nodes: `all`, or comma-separated node names. */
@@ -202,7 +202,8 @@ function findQuorumServices({ services }: ProjectModel, balancedServices: readon
 
 /** Whether a service runs on several nodes and has no site, so that clients reach it by port. */
 export const isReachedByPort = (config: ProjectModel, name: string): boolean =>
-  config.services[name]?.labels?.[NODES_LABEL] != null && routesOf(config, name, 'CADDYFILE').length === 0;
+  config.services[name]?.labels?.[NODES_LABEL] != null &&
+  routeTextsOf(config, name, 'CADDYFILE').length === 0;
 
 const mountedBy = (service: ProjectService, volumes: readonly Volume[]): Volume[] =>
   volumes.filter(({ short }) => service.volumes?.some(({ source }) => source === short));

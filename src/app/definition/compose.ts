@@ -9,6 +9,12 @@ export function containerName(project: string, name: string, service: ProjectSer
   return service.container_name ?? `${project}-${name}-1`;
 }
 
+/** Returns service -> container, for the services that have one. */
+export function containersOf({ services }: ProjectModel, project: string): Record<string, string> {
+  const running = Object.entries(services).filter(([, service]) => serviceReplicas(service) > 0);
+  return Object.fromEntries(running.map(([name, service]) => [name, containerName(project, name, service)]));
+}
+
 /**
  * Returns why the proxy cannot resolve a container name, as a clause that follows "its name".
  * Returns undefined if the name is usable.

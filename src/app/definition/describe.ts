@@ -15,6 +15,7 @@ import { renderHaproxyApp } from '../../render/haproxy/config.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import { type HaproxyDefinition, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 import type { ProjectModel } from '../compose/model.ts';
+import { describeRoutes } from '../entrances/describe-routes.ts';
 import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { newDifferenceWarnings } from '../settings/differences.ts';
@@ -23,7 +24,7 @@ import { summaryOf } from '../settings/summary.ts';
 import { parseBackupSettings } from './backup.ts';
 import { isPerNodeVolume, parseBalanceSpec } from './balanced.ts';
 import { parseCheckUrls } from './checks.ts';
-import { containerName, serviceReplicas, volumeName } from './compose.ts';
+import { containersOf, volumeName } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
 import { parseCronJobs } from './cron.ts';
 import { changedDatabaseWarnings } from './database-variables.ts';
@@ -33,7 +34,7 @@ import { neededPathsOf } from './needed-paths.ts';
 import { collectFaults, readProxyRoutes } from './proxy-routes.ts';
 import { releaseWarningsOf } from './release-warnings.ts';
 import { failoverWarnings, scheduleProblems } from './schedules.ts';
-import { routesOf } from './service-routes.ts';
+import { routeTextsOf } from './service-routes.ts';
 import { findStartFirstSwap, unchangedServices } from './start-first.ts';
 import { takeoverOf } from './takeover.ts';
 import { describeVolumeOptions } from './volume-options.ts';
@@ -60,6 +61,8 @@ export interface ReleaseSource {
   /** The mounted paths that are regular files. */
   files?: ReadonlySet<string>;
   driver: string;
+  /** True if the model is that of a preview. */
+  isPreview?: boolean;
   hasUpdateScript: boolean;
   hasPostMigrateScript?: boolean;
   /** The addresses of the cluster's nodes. Absent if the caller does not have them. */
@@ -90,10 +93,7 @@ export function describeRelease(source: ReleaseSource): Release {
 export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const { config, project, driver, isOld, nodes, releaseDir, before, files = new Set() } = source;
   const services = Object.keys(config.services);
-  const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
-  const containers = Object.fromEntries(
-    running.map(([name, service]) => [name, containerName(project, name, service)]),
-  );
+  const containers = containersOf(config, project);
   const problems: string[] = [];
   /** Faults that would reject a new commit, but are tolerated in a release that has run. */
   const tolerated: string[] = [];
@@ -169,6 +169,8 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     urls: urlsOfSiteAddresses(addresses),
     domains: domainsOfSiteAddresses(addresses),
     haproxy,
+    routes: describeRoutes(source),
+    ...(before && { runningRoutes: describeRoutes({ ...source, config: before }) }),
     hasUpdateScript: source.hasUpdateScript,
     hasPostMigrateScript: source.hasPostMigrateScript ?? false,
     checkUrls: [...new Set(checkUrls)],
@@ -277,7 +279,7 @@ export function appPorts(release: Pick<Release, 'haproxy'>): AppPort[] {
  */
 export function caddyfilesInV2(config: ProjectModel): { service: string; caddyfile: string }[] {
   return Object.keys(config.services).flatMap((service) =>
-    routesOf(config, service, 'CADDYFILE').flatMap((text) => {
+    routeTextsOf(config, service, 'CADDYFILE').flatMap((text) => {
       // `validateRelease` reports a parse error.
       const caddyfile = unlessInvalid(() => printCaddyfile(readCaddyfile(text)));
       return caddyfile === undefined ? [] : [{ service, caddyfile }];

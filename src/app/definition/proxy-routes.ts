@@ -23,7 +23,7 @@ import {
   hostSitePortsOf,
   ROUTES_KEY,
   type RouteVariable,
-  routesOf,
+  routeTextsOf,
   servicesByAlias,
 } from './service-routes.ts';
 import { upstreamsOf } from './sites.ts';
@@ -84,7 +84,7 @@ export function readProxyRoutes(input: RouteInput): ReleaseRoutes {
 /** Returns the problems of a compose model's CADDYFILEs on nodes that run covey's own Caddy. */
 export function missingCaddyModulesOf(model: ProjectModel): string[] {
   return Object.keys(model.services).flatMap((name) =>
-    routesOf(model, name, 'CADDYFILE')
+    routeTextsOf(model, name, 'CADDYFILE')
       .flatMap(caddyfileMissingModules)
       .map((fault) => `service ${name}: ${fault}`),
   );
@@ -105,7 +105,7 @@ export function collectFaults<T>(problems: string[], service: string, work: () =
 function addSites(routes: ReleaseRoutes, name: string, input: RouteInput): void {
   const { problems, tolerated } = routes;
   const prefixed = (fault: string) => `service ${name}: ${fault}`;
-  const texts = routesOf(input.config, name, 'CADDYFILE').flatMap((caddyfile) => {
+  const texts = routeTextsOf(input.config, name, 'CADDYFILE').flatMap((caddyfile) => {
     const text = collectFaults(problems, name, () => bindContainer(caddyfile, name, input));
     const faults = caddyfileProblems(text ?? caddyfile);
     problems.push(...faults.map(prefixed));
@@ -144,7 +144,7 @@ function addPorts(
   input: RouteInput,
 ): { ct: string; part: ServiceHaproxy }[] {
   const { config, containers, isOld } = input;
-  return routesOf(config, name, 'HAPROXY').flatMap((haproxy) => {
+  return routeTextsOf(config, name, 'HAPROXY').flatMap((haproxy) => {
     const ct =
       (isReachedByPort(config, name) && containers[name]) ||
       collectFaults(routes.problems, name, () => reachableContainer(name, 'HAPROXY', input));

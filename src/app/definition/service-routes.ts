@@ -12,6 +12,20 @@ const serviceRoutesSchema = z.object({
   /** The generated routes, in the syntax of the variables. Containers never receive them. */
   CADDYFILE: z.string().optional(),
   HAPROXY: z.string().optional(),
+  /** The same as data, with an entry for each container port of a site. Version 0.5.0 stored neither list. */
+  sites: z
+    .array(
+      z.object({
+        host: z.string(),
+        path: z.string(),
+        port: z.int(),
+        restricted: z.array(z.string()).nullish(),
+      }),
+    )
+    .optional(),
+  ports: z.array(z.object({ entry: z.string(), published: z.int(), target: z.int() })).optional(),
+  /** The keys of the external networks that the service joins only for the proxies. */
+  addedNetworks: z.array(z.string()).optional(),
   /** The variables of the service that are meant for the program in it, and not for covey. */
   ignored: z.array(z.enum(ROUTE_VARIABLES)).optional(),
   /** The `container_name` that became an alias. A hand-written CADDYFILE may refer to it. */
@@ -39,7 +53,7 @@ export function writtenRoutesOf(
 }
 
 /** Returns a service's routes of one kind: first the hand-written ones, then the generated ones. */
-export function routesOf(model: ProjectModel, service: string, variable: RouteVariable): string[] {
+export function routeTextsOf(model: ProjectModel, service: string, variable: RouteVariable): string[] {
   const texts = [writtenRoutesOf(model, service, variable), generatedRoutesOf(model)[service]?.[variable]];
   return texts.filter((text) => text !== undefined);
 }

@@ -30,6 +30,8 @@ const portRouteSchema = z.looseObject({
   /** The first port of the container. */
   target: z.int(),
   count: z.int(),
+  /** True if all of the ports lead to `target`, as those of a `bind` with a range do. */
+  has_one_target: z.boolean().optional(),
   /** `site`: the port is closed, because a domain leads to it. */
   reach: z.enum(['every-node', 'master', 'loopback', 'site', 'closed']),
   /** True if all of its clients pass through HAProxy, so that a rule for the port is enforced. */
@@ -40,6 +42,8 @@ const portRouteSchema = z.looseObject({
   is_restricted: z.boolean(),
   /** The name of its entry in the record's `haproxy`, if it has one. */
   entry: z.string().optional(),
+  /** With `entry`: the port through which other nodes forward its clients. A rule for the port covers it too. */
+  peer_port: z.int().optional(),
 });
 export type PortRoute = z.output<typeof portRouteSchema>;
 

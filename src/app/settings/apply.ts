@@ -1,13 +1,13 @@
 import type { ProjectModel } from '../compose/model.ts';
 import { escapeText, mapModelStrings, unescapeText } from '../definition/model-text.ts';
-import { ROUTES_KEY } from '../definition/service-routes.ts';
+import { generatedRoutesOf, ROUTES_KEY } from '../definition/service-routes.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
 import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
 import { ensureResolvableName } from './routes/container-names.ts';
 import { joinClusterNetwork, replaceBridgeMode } from './routes/networks.ts';
-import { generateHaproxy, routePorts } from './routes/ports.ts';
+import { generatePortRoutes, routePorts } from './routes/ports.ts';
 import { withRoutes } from './routes/routes.ts';
 import { hostPortOf, isTcpPort } from './routes/web-ports.ts';
 import { type AppSummary, appSummarySchema, SUMMARY_KEY } from './summary.ts';
@@ -24,7 +24,7 @@ export function applySettings(source: ProjectModel, context: SettingsContext): P
   const routes = context.settings.data_only
     ? { model: withForwardedPorts(source, context), summary: {} }
     : withRoutes(source, context);
-  const data = withProtectedData(routes.model, context);
+  const data = withProtectedData(withAddedNetworks(routes.model, source), context);
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapModelStrings(routes.summary, unescapeText));
   const differences = findModelDifferences({
@@ -41,6 +41,20 @@ export function applySettings(source: ProjectModel, context: SettingsContext): P
   ]);
   const final = withPrebuiltImages({ model: data.model, summary }, source, context);
   return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };
+}
+
+/** Notes the external networks that the source does not declare for a service. They are not its entrances. */
+function withAddedNetworks(model: ProjectModel, source: ProjectModel): ProjectModel {
+  const routes = generatedRoutesOf(model);
+  const changed = Object.entries(model.services).flatMap(([name, { networks }]) => {
+    const addedNetworks = Object.keys(networks ?? {}).filter(
+      (key) => model.networks?.[key]?.external && !Object.hasOwn(source.services[name]?.networks ?? {}, key),
+    );
+    return addedNetworks.length > 0 ? [[name, { ...routes[name], addedNetworks }]] : [];
+  });
+  return changed.length > 0
+    ? { ...model, [ROUTES_KEY]: { ...routes, ...Object.fromEntries(changed) } }
+    : model;
 }
 
 /** Returns the model of an app without settings, minus any keys that imitate applied settings. */
@@ -78,7 +92,7 @@ function withForwardedPorts(source: ProjectModel, context: SettingsContext): Pro
     // The adoption has already rejected a name that cannot be made resolvable.
     ensureResolvableName(name, service, context);
     joinClusterNetwork(model, service);
-    return [name, { HAPROXY: generateHaproxy(project, own) }];
+    return [name, generatePortRoutes(project, own)];
   });
   return { ...model, [ROUTES_KEY]: Object.fromEntries(routes) };
 }

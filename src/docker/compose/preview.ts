@@ -4,7 +4,7 @@ import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { CheckedKey } from '../../app/compose/keys.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
-import { hostSitePortsOf, ROUTES_KEY, routesOf } from '../../app/definition/service-routes.ts';
+import { hostSitePortsOf, ROUTES_KEY, routeTextsOf } from '../../app/definition/service-routes.ts';
 import { joinClusterNetwork, joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
@@ -90,7 +90,10 @@ export function toPreviewModel(
     [ROUTES_KEY]: forEachValue(
       allowList({
         CADDYFILE: rename,
+        sites: rename,
         HAPROXY: omitKey,
+        ports: omitKey,
+        addedNetworks: allowKey,
         hostPorts: omitKey,
         ignored: allowKey,
         alias: allowKey,
@@ -177,7 +180,7 @@ function writtenPaths({ services, volumes }: ProjectModel): string[] {
 function openPorts(model: ProjectModel): PreviewNotes['ports'] {
   return Object.entries(model.services).flatMap(([service, { ports }]) => {
     const published = (ports ?? []).filter(({ host_ip: address }) => !/^(127\.|::1$)/.test(address ?? ''));
-    const binds = routesOf(model, service, 'HAPROXY')
+    const binds = routeTextsOf(model, service, 'HAPROXY')
       .join('\n')
       .matchAll(/:(\d+(?:-\d+)?)(?![\w.:])/g);
     const ranges = [

@@ -94,6 +94,7 @@ export const inspectStep = defineNodeStep({
       releaseDir: folder,
       files: await findFilePaths(mountedPaths(config)),
       driver,
+      isPreview: (await readPreviewMarker(folder)) !== undefined,
       hasUpdateScript: await exists(join(folder, 'update.sh')),
       hasPostMigrateScript: await exists(join(folder, 'post_migrate.sh')),
       serviceJson: serviceJson ?? '',

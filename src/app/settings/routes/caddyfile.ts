@@ -1,4 +1,5 @@
 import { type ProjectModel, type ProjectService, serviceLabelsOf } from '../../compose/model.ts';
+import type { ServiceRoutes } from '../../definition/service-routes.ts';
 import { domainAddress } from '../domain.ts';
 import type { RouteEffect } from './labels/route.ts';
 import { type ProjectLabels, type SiteBranch, siteRulesOf } from './labels/site-rules.ts';
@@ -13,22 +14,46 @@ const CONTAINER = '$$CONTAINER';
 const PROBE_PATH = '/robots.txt';
 
 /**
- * Returns the Caddyfile for the sites `own`, which lead to one service.
+ * Returns the routes for the sites `own`, which lead to one service.
  * @param sites all sites of the app
  */
-export function generateCaddyfile(
+export function generateSiteRoutes(
   labels: ProjectLabels,
   own: readonly ResolvedSite[],
   sites: readonly ResolvedSite[],
-): string {
-  const lines = own.flatMap((site) => {
+): ServiceRoutes {
+  const { model } = labels;
+  const labelled = own.map((site) => ({ site, branches: siteRulesOf(labels, site, sites).branches }));
+  const lines = labelled.flatMap(({ site, branches }) => {
     const url = `https://${domainAddress(site)}`;
-    const { branches } = siteRulesOf(labels, site, sites);
-    const directives =
-      branches.length > 0 ? labelledLines(labels.model, site, branches) : proxyLines(labels.model, site);
+    const directives = branches.length > 0 ? labelledLines(model, site, branches) : proxyLines(model, site);
     return block(site.path === '' ? url : `${url}, ${url}/*`, directives);
   });
-  return `# caddy v2\n${lines.join('\n')}\n`;
+  return {
+    CADDYFILE: `# caddy v2\n${lines.join('\n')}\n`,
+    sites: labelled.flatMap(({ site, branches }) => describeSite(model, site, branches)),
+  };
+}
+
+const isRestricted = ({ effects }: SiteBranch): boolean =>
+  effects.some(({ kind }) => kind === 'allow' || kind === 'password');
+
+const schemeOf = ({ effects }: SiteBranch) => effects.find((effect) => effect.kind === 'scheme')?.scheme;
+
+function describeSite(model: ProjectModel, site: ResolvedSite, branches: readonly SiteBranch[]) {
+  const paths = branches.filter(isRestricted).map(({ path }) => path.replace(/\/$/, ''));
+  const restricted = paths.includes('') ? [''] : [...new Set(paths)];
+  const all = branches.at(-1)?.path === '' ? branches : [...branches, { path: '', effects: [] }];
+  const ports = all.flatMap((branch) => (schemeOf(branch) ? [site.port] : upstreamPortsOf(model, site)));
+  return [...new Set(ports)].map((port) => ({ host: site.host, path: site.path, port, restricted }));
+}
+
+/** Returns the container ports to which `proxyLines` sends requests. */
+function upstreamPortsOf(model: ProjectModel, { via, port }: ResolvedSite): number[] {
+  const service = model.services[via] ?? {};
+  const twin = tlsTwinOf(service, port);
+  if (twin === undefined) return [port];
+  return isTraefikWithTls(model, service) ? [twin] : [port, twin];
 }
 
 const block = (head: string, lines: readonly string[]): string[] => [
@@ -39,8 +64,9 @@ const block = (head: string, lines: readonly string[]): string[] => [
 
 /** Returns the directives of a site with proxy labels. `route` retains the order of their effects. */
 function labelledLines(model: ProjectModel, site: ResolvedSite, branches: readonly SiteBranch[]): string[] {
-  const lines = branches.flatMap(({ path, effects }, index) => {
-    const scheme = effects.find((effect) => effect.kind === 'scheme')?.scheme;
+  const lines = branches.flatMap((branch, index) => {
+    const { path, effects } = branch;
+    const scheme = schemeOf(branch);
     const proxy =
       scheme === 'https'
         ? tlsProxy(site.host, site.port)
@@ -50,7 +76,7 @@ function labelledLines(model: ProjectModel, site: ResolvedSite, branches: readon
     const body = [...effects.flatMap(effectLines), ...proxy];
     if (path === '') return block('route', body);
     // An app may ignore the case of paths. That must neither avoid a restriction nor extend an exception.
-    const flags = effects.some(({ kind }) => kind === 'allow' || kind === 'password') ? '(?i)' : '';
+    const flags = isRestricted(branch) ? '(?i)' : '';
     const pattern = `${flags}^${path.replace(/[.+]/g, '[$&]')}`;
     return [`@path${index} path_regexp ${pattern}`, ...block(`route @path${index}`, body)];
   });

@@ -1,12 +1,14 @@
 import { nodePorts, reservedPortOwner } from '../../../lib/node-ports.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import type { ServiceHaproxy } from '../../../render/haproxy/sections.ts';
 import {
   type ProjectModel,
   type ProjectPort,
   type ProjectService,
   serviceLabelsOf,
 } from '../../compose/model.ts';
+import type { ServiceRoutes } from '../../definition/service-routes.ts';
 import type { SummaryPort } from '../summary.ts';
 import { isDatabasePort, isPrivateStore } from './known-images.ts';
 import { portInText } from './proxy-labels.ts';
@@ -78,15 +80,48 @@ const proxiedPortName = (project: string, published: number): string => `${proje
 export const proxiedPortsIn = (names: readonly string[]): number[] =>
   names.flatMap((name) => portInText(/^[a-z\d]+-port-(\d+)$/.exec(name)?.[1]) ?? []);
 
-/** Returns the HAPROXY value for the ports of one service. */
-export function generateHaproxy(project: string, ports: readonly ProxiedPort[]): string {
-  const entries = ports.map(({ published, target }) => {
-    const name = proxiedPortName(project, published);
-    const frontend = { mode: 'tcp', bind: [`*:${published}`] };
-    return [name, { frontend, backends: [{ name, port: target, peer_port: published }] }];
-  });
-  return JSON.stringify(Object.fromEntries(entries), undefined, 1);
+type GeneratedPorts = NonNullable<ServiceRoutes['ports']>;
+
+/** Returns the routes for the ports of one service. */
+export function generatePortRoutes(project: string, proxied: readonly ProxiedPort[]): ServiceRoutes {
+  const ports = proxied.map(({ published, target }) => ({
+    entry: proxiedPortName(project, published),
+    published,
+    target,
+  }));
+  return { HAPROXY: JSON.stringify(haproxyOfPorts(ports), undefined, 1), ports };
 }
+
+export const haproxyOfPorts = (ports: GeneratedPorts): ServiceHaproxy =>
+  Object.fromEntries(
+    ports.map(({ entry, published, target }) => [
+      entry,
+      {
+        frontend: { mode: 'tcp', bind: [`*:${published}`] },
+        backends: [{ name: entry, port: target, peer_port: published }],
+      },
+    ]),
+  );
+
+/** Returns the ports that Docker publishes for a service of the model that runs. */
+export function publishedRangesOf(service: ProjectService) {
+  const ranges: Pick<PortRange, 'first' | 'ports'>[] = [];
+  for (const port of service.ports ?? []) {
+    const range = ranges.findLast((each) => continues(each, port));
+    if (range) range.ports.push(port);
+    else ranges.push({ first: port, ports: [port] });
+  }
+  return ranges.map(({ first, ports }) => ({
+    protocol: first.protocol ?? 'tcp',
+    published: hostPortOf(first) ?? 0,
+    target: containerPortOf(first),
+    count: ports.length,
+    reach: isLoopback(first) ? ('loopback' as const) : dockerReachOf(service),
+  }));
+}
+
+const dockerReachOf = (service: ProjectService): 'every-node' | 'master' =>
+  serviceLabelsOf(service)['covey.nodes']?.trim() === 'all' ? 'every-node' : 'master';
 
 const addressOf = ({ host_ip: address }: ProjectPort): string => (address ?? '').replace(/^\[|\]$/g, '');
 const isLoopback = (port: ProjectPort): boolean => /^(127\.|::1$)/.test(addressOf(port));
@@ -132,8 +167,7 @@ function reachOf(
   if (isSitePort(port) && isAlsoTcp) return 'closed';
   // A tenant has no access to the node's loopback interface.
   if (isLoopback(port)) return isTenant ? 'closed' : 'loopback';
-  if (isMultiNode(service))
-    return serviceLabelsOf(service)['covey.nodes']?.trim() === 'all' ? 'every-node' : 'master';
+  if (isMultiNode(service)) return dockerReachOf(service);
   const isOnAllAddresses = ['', '0.0.0.0'].includes(addressOf(port));
   return isTcpPort(port) && isOnAllAddresses && !service.network_mode ? 'every-node' : 'master';
 }
@@ -163,7 +197,10 @@ function rangesOf(name: string, service: ProjectService, options: PortOptions): 
   return ranges.map((range) => (isTooLong(range) ? { ...range, reach: 'master' } : range));
 }
 
-function continues({ first, ports: { length } }: PortRange, port: ProjectPort): boolean {
+function continues(
+  { first, ports: { length } }: Pick<PortRange, 'first' | 'ports'>,
+  port: ProjectPort,
+): boolean {
   const start = hostPortOf(first);
   return (
     containerPortOf(port) === containerPortOf(first) + length &&

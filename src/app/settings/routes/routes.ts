@@ -8,7 +8,7 @@ import { domainAddress } from '../domain.ts';
 import { declaredSettings } from '../extension.ts';
 import type { DomainSetting } from '../settings.ts';
 import type { SettingsStageResult } from '../stage.ts';
-import { generateCaddyfile } from './caddyfile.ts';
+import { generateSiteRoutes } from './caddyfile.ts';
 import { guessUpstream } from './candidates.ts';
 import { mailPortWarnings, ownProxyWarnings } from './client-addresses.ts';
 import { ensureResolvableName, replaceContainerNames } from './container-names.ts';
@@ -23,7 +23,7 @@ import {
 import { type LabelTarget, type ProjectLabels, readProjectLabels } from './labels/site-rules.ts';
 import { nodeNeedsOf } from './needs.ts';
 import { joinClusterNetwork, prepareNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
-import { generateHaproxy, type ProxiedPort, routePorts } from './ports.ts';
+import { generatePortRoutes, type ProxiedPort, routePorts } from './ports.ts';
 import { enableProfiles, networkOwnerOf, startedServices } from './services.ts';
 import { type ResolvedSite, resolveSites } from './sites.ts';
 import { dropForbiddenTenantKeys } from './tenant-keys.ts';
@@ -215,7 +215,7 @@ function withCaddyfiles(
   for (const [name, own] of Map.groupBy(sites, ({ via }) => via))
     changed[name] = {
       ...routes[name],
-      CADDYFILE: generateCaddyfile(labels, own, sites),
+      ...generateSiteRoutes(labels, own, sites),
       ...(model.services[name]?.network_mode === 'host' && { hostPorts: portsOfSites(model, own) }),
     };
   return changed;
@@ -224,7 +224,7 @@ function withCaddyfiles(
 function withHaproxies(routes: Routes, project: string, ports: readonly ProxiedPort[]): Routes {
   const changed = { ...routes };
   for (const [name, own] of Map.groupBy(ports, ({ service }) => service))
-    changed[name] = { ...routes[name], HAPROXY: generateHaproxy(project, own) };
+    changed[name] = { ...routes[name], ...generatePortRoutes(project, own) };
   return changed;
 }
 

@@ -1,5 +1,6 @@
 import { resolveBalancedNodes } from '../../../app/definition/balanced.ts';
 import { schedulesOf } from '../../../app/definition/schedules.ts';
+import { withStoredRoutes } from '../../../app/entrances/record-routes.ts';
 import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
@@ -40,7 +41,7 @@ export function nextRecord(input: {
   const old = existing?.record;
   const wasLost = Boolean(old?.slave_lost || (input.losesSlave && old?.slave));
   const stopped = input.stopped === undefined ? old?.stopped : input.stopped;
-  return {
+  const record: AppRecord = {
     ...old,
     repo_url: identity.repoUrl,
     branch: identity.branch,
@@ -77,6 +78,7 @@ export function nextRecord(input: {
     commit: release.commit,
     ...(owner !== undefined && { owner, takes: release.takes ?? existing?.record.takes ?? null }),
   };
+  return withStoredRoutes(record, release.routes);
 }
 
 /** Adds the release's data paths to the settings, so that no later release treats them as code. */

@@ -1,0 +1,119 @@
+import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { unlessInvalid } from '../../lib/errors.ts';
+import { mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
+import type { ProjectModel, ProjectService } from '../compose/model.ts';
+import { isReachedByPort } from '../definition/balanced.ts';
+import { containersOf } from '../definition/compose.ts';
+import { generatedRoutesOf, servicesByAlias, writtenRoutesOf } from '../definition/service-routes.ts';
+import { isDatabasePort, isPrivateStore } from '../settings/routes/known-images.ts';
+import { haproxyOfPorts, publishedRangesOf } from '../settings/routes/ports.ts';
+import { summaryOf } from '../settings/summary.ts';
+import { generatedBy050 } from './old-routes.ts';
+import type { AppRoutes, NetworkRoute, PortRoute, SiteRoute } from './routes.ts';
+import { distinctRoutes, portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
+
+export interface RouteSource {
+  /** A release's model, with the values that containers get. */
+  config: ProjectModel;
+  project: string;
+  /** A preview shares no network, because pinning replaces the external ones. */
+  isPreview?: boolean | undefined;
+}
+
+/** Describes every way into a release's containers. It omits invalid routes instead of throwing. */
+export function describeRoutes({ config, project, isPreview }: RouteSource): AppRoutes {
+  const containers = containersOf(config, project);
+  const running = Object.entries(config.services).filter(([name]) => Object.hasOwn(containers, name));
+  const ports = [
+    ...proxiedPortsOf(config, containers),
+    ...running.flatMap(([name, service]) => otherPortsOf(config, name, service)),
+  ];
+  const isStore = ({ service }: PortRoute) => isPrivateStore(config.services[service]?.image);
+  return {
+    sites: distinctRoutes(sitesOf(config, containers)),
+    ports: distinctRoutes(ports.map((port) => (isStore(port) ? { ...port, is_database: true } : port))),
+    networks: isPreview ? [] : running.flatMap(([name]) => sharedNetworksOf(config, name, containers)),
+  };
+}
+
+type Containers = Readonly<Record<string, string>>;
+
+function sitesOf(config: ProjectModel, containers: Containers): SiteRoute[] {
+  const aliases = [...servicesByAlias(config)].map(([alias, name]) => [alias.toLowerCase(), name] as const);
+  const services = new Map([...aliases, ...servicesByHostOf(containers)]);
+  const generated = generatedRoutesOf(config);
+  // A site that needs no container is served even if its service has 0 replicas.
+  return Object.keys(config.services).flatMap((service) => {
+    const texts = [
+      writtenRoutesOf(config, service, 'CADDYFILE'),
+      generatedBy050(generated[service]).CADDYFILE,
+    ];
+    return [
+      ...texts.flatMap((text = '') =>
+        siteRoutesIn(text.replaceAll('$CONTAINER', containers[service] ?? service), services),
+      ),
+      ...(generated[service]?.sites ?? []).map(({ host, path, port, restricted }) => ({
+        host,
+        path,
+        service,
+        port,
+        restricted: restricted ?? [],
+      })),
+    ];
+  });
+}
+
+/** Returns the ports of HAProxy. A handwritten entry can extend a generated one, so they are merged first. */
+function proxiedPortsOf(config: ProjectModel, containers: Containers): PortRoute[] {
+  const generated = generatedRoutesOf(config);
+  const parse = (text = '') => unlessInvalid(() => parseHaproxy(text, { isOld: true })) ?? {};
+  const parts = Object.entries(containers).flatMap(([service, ct]) => [
+    { ct, isGenerated: false, part: parse(writtenRoutesOf(config, service, 'HAPROXY')) },
+    { ct, isGenerated: true, part: parse(generatedBy050(generated[service]).HAPROXY) },
+    { ct, isGenerated: true, part: haproxyOfPorts(generated[service]?.ports ?? []) },
+  ]);
+  const entries = new Set(parts.flatMap(({ isGenerated, part }) => (isGenerated ? Object.keys(part) : [])));
+  return portRoutesIn(unlessInvalid(() => mergeHaproxy(parts, { isOld: true })) ?? {}, {
+    services: servicesByHostOf(containers),
+    isGenerated: (entry) => entries.has(entry),
+    isSpread: (service) => isReachedByPort(config, service),
+  });
+}
+
+/** Returns the ports that Docker publishes, and those that the settings have closed. */
+function otherPortsOf(config: ProjectModel, name: string, service: ProjectService): PortRoute[] {
+  // Docker ignores the `ports` of such a service.
+  if (service.network_mode === 'host' || service.network_mode === 'none') return [];
+  const closed = (summaryOf(config)?.ports ?? [])
+    .filter((port) => port.service === name && (port.reach === 'site' || port.reach === 'closed'))
+    .map(({ published, target, protocol, reach }) => {
+      const [first = 0, last = first] = target.split('-').map(Number);
+      const [start = 0] = published.split('-').map(Number);
+      return { protocol, published: start, target: first, count: last - first + 1, reach };
+    });
+  return [...publishedRangesOf(service), ...closed].map((range) => ({
+    kind: 'port',
+    service: name,
+    ...range,
+    is_proxied: false,
+    is_database: isDatabasePort(range.target),
+    is_restricted: false,
+  }));
+}
+
+function sharedNetworksOf(config: ProjectModel, service: string, containers: Containers): NetworkRoute[] {
+  const { network_mode: mode, networks } = config.services[service] ?? {};
+  const added = generatedRoutesOf(config)[service]?.addedNetworks ?? [];
+  const joined = Object.keys(networks ?? {}).flatMap((key) => {
+    const { name, external, driver } = config.networks?.[key] ?? {};
+    const isShared = external || name === CLUSTER_NETWORK || (driver ?? 'bridge') !== 'bridge';
+    return isShared && !added.includes(key) ? [name ?? key] : [];
+  });
+  const isOwnMode =
+    !mode ||
+    /^(none$|service:)/.test(mode) ||
+    Object.values(containers).some((container) => mode === `container:${container}`);
+  return [...joined, ...(isOwnMode ? [] : [mode === 'default' ? 'bridge' : mode])].map((name) =>
+    name === 'host' ? { kind: 'host-network', name: '', service } : { kind: 'network', name, service },
+  );
+}

@@ -1,0 +1,46 @@
+import { parseBindPorts } from './line.ts';
+import { frontendBinds, type HaproxyBackend, type HaproxyDefinition, type HaproxyEntry } from './sections.ts';
+
+/** Consecutive ports of a frontend, with one of the backends that may serve them. */
+export interface HaproxyListener {
+  readonly entry: string;
+  /** Both are 0 for a rule on one of covey's own frontends. */
+  readonly first: number;
+  readonly last: number;
+  readonly isLoopback: boolean;
+  readonly backend: HaproxyBackend;
+  /** True if the entry's own lines test the client's address, password or certificate. */
+  readonly isRestricted: boolean;
+}
+
+const LOOPBACK_BIND = /^(?:ipv[46]@)?(?:127\.[\d.]+|localhost|\[?::1\]?):[\d-]+$/;
+const TESTS_CLIENT = /(?:^\s*acl\s+\S+\s+|\{\s*)(?:src[\s,]|http_auth)/;
+
+/** Describes the ports on which a definition accepts clients. A `peer_port` is among them if a `bind` has it. */
+export function describeHaproxy(definition: HaproxyDefinition): HaproxyListener[] {
+  return Object.entries(definition).flatMap(([name, entry]) =>
+    bindsOf(entry).flatMap(({ verifiesClients, ...bind }) => {
+      // As in `portScopeOf`, a backend whose `peer_port` is the port serves it alone.
+      const own = entry.backends.filter(({ peer_port: port }) => port === bind.first && port === bind.last);
+      return (own.length > 0 ? own : entry.backends).map((backend) => {
+        const { use_backend_option: condition = '', options = [] } = backend;
+        const lines = [...(entry.frontend?.options ?? []), condition, ...options];
+        const isRestricted = verifiesClients || lines.some((line) => TESTS_CLIENT.test(line));
+        return { entry: name, ...bind, backend, isRestricted };
+      });
+    }),
+  );
+}
+
+function bindsOf({ frontend }: HaproxyEntry) {
+  if (frontend === undefined) return [{ first: 0, last: 0, isLoopback: false, verifiesClients: false }];
+  return frontendBinds(frontend).flatMap((bind) => {
+    const verifiesClients = /\sverify\s+required\b/.test(bind);
+    return (bind.trim().split(/\s+/)[0] ?? '').split(',').flatMap((address) => {
+      const ranges = parseBindPorts(address);
+      const isLoopback = LOOPBACK_BIND.test(address);
+      if (typeof ranges === 'string') return [];
+      return ranges.map(([first, last]) => ({ first, last, isLoopback, verifiesClients }));
+    });
+  });
+}
