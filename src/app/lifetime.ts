@@ -12,10 +12,14 @@ export function hadNameAt(
   lifetime: AppLifetime,
   { name, at }: { name: string; at: number },
 ): boolean {
-  const { created_at: createdAt, continues, former_names: formerNames } = lifetime;
+  const { created_at: createdAt, continues } = lifetime;
   const existed = at >= (createdAt ?? 0) || continues?.some(({ from, until }) => from <= at && at <= until);
-  return Boolean(existed) && name === (formerNames?.find(({ until }) => until > at)?.name ?? app);
+  return Boolean(existed) && name === nameAt(app, lifetime, at);
 }
+
+/** Returns the name that the app had at the time `at`, or its first name if it did not exist yet. */
+export const nameAt = (app: string, { former_names: formerNames }: AppLifetime, at: number): string =>
+  formerNames?.find(({ until }) => until > at)?.name ?? app;
 
 /** Returns the earliest time at which the app existed, or undefined if that is unknown. */
 export const lifetimeStartOf = ({ created_at: createdAt, continues }: AppLifetime): number | undefined =>

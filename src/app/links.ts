@@ -7,6 +7,11 @@ export const appLinkSchema = z.looseObject({
   /** The name that the target had at the time `at`, in Unix milliseconds. */
   app: z.string(),
   at: z.number(),
+  /**
+   * When the target was first created, or 0 if its record has no such time. Renames and restores from its
+   * own backup do not change that time. Null if it is unknown, and absent in a link that 0.5.0 has stored.
+   */
+  origin: z.number().nullish(),
   /** The target's tenant. The link never leads to an app of another owner that has the same name. */
   owner: z.string().optional(),
   service: z.string(),

@@ -1,3 +1,4 @@
+import { isLinkTarget } from '../app/link-target.ts';
 import type { AppLink } from '../app/links.ts';
 import type { NamedRecord } from '../app/record.ts';
 import type { App } from '../generated/covey/v1/App.ts';
@@ -18,14 +19,20 @@ export interface ResolvedLink {
 const appsWithLinksIn = createAppFilter(({ record }) => record.links?.length);
 const renamedAppsIn = createAppFilter(({ record }) => record.former_names?.length);
 
-/** Returns the app that had the link's name at its time, or else the one that has that name now. */
+/**
+ * Returns the app that a link was made to, under its current name, or undefined if that app no longer exists
+ * or has another owner. A link of 0.5.0 accepts any app with the name, until its client's master has migrated it.
+ */
 export function findLinkTarget(view: Apps, link: AppLink): RecordedApp | undefined {
-  const [renamed] = renamedAppsIn(view)
+  const renamed = renamedAppsIn(view)
     .flatMap((app) => (app.record.former_names ?? []).map((former) => ({ app, ...former })))
     .filter(({ name, until }) => name === link.app && until > link.at)
-    .toSorted((a, b) => a.until - b.until);
-  const app = renamed?.app ?? appIn(view, link.app);
-  return app && 'record' in app && (app.record.owner ?? undefined) === link.owner ? app : undefined;
+    .toSorted((a, b) => a.until - b.until)
+    .map(({ app }) => app);
+  const named = appIn(view, link.app);
+  const candidates = [...renamed, ...(named && 'record' in named ? [named] : [])];
+  const app = candidates.find((each) => link.origin === undefined || isLinkTarget(link, each));
+  return app && (app.record.owner ?? undefined) === link.owner ? app : undefined;
 }
 
 const resolveLinks = memoizeByObject((apps: Apps['apps']) => {
@@ -57,6 +64,7 @@ export function describeLinksOf(
     service,
     port,
     host,
+    ...(target === undefined && { isTargetGone: true }),
   });
   const own = (record.links ?? []).flatMap(({ id }) => linkById(view, id) ?? []);
   const incoming = linksTo(view, name);

@@ -16,7 +16,11 @@ export function LinksSection({ app }: { app: App }) {
         rows={links}
         keyOf={(link) => `${link.app} ${addressOf(link)}`}
         columns={[
-          { title: t('Linked port'), cell: ({ target, service, port }) => `${target} · ${service}:${port}` },
+          {
+            title: t('Linked port'),
+            cell: ({ target, isTargetGone, service, port }) =>
+              `${isTargetGone ? t('The target is gone') : target} · ${service}:${port}`,
+          },
           { title: t('Reachable from'), cell: (link) => link.app },
           { title: t('Under the name'), cell: (link) => <code>{addressOf(link)}</code> },
         ]}

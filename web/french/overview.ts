@@ -1,6 +1,7 @@
 /** The texts of `web/overview`, `web/problems`, `web/search` and `web/charts`. */
 export const FRENCH_OVERVIEW: Readonly<Record<string, string>> = {
   Links: 'Liens',
+  'The target is gone': 'La cible n’existe plus',
   'Linked port': 'Port lié',
   'Reachable from': 'Accessible depuis',
   'Under the name': 'Sous le nom',

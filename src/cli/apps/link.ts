@@ -77,7 +77,10 @@ export function linkCommand(): Command {
           if (plan || json) return;
           const reply = await connection.call(clusterMethods.App, { app }, { signal });
           const isRequested = (link: AppLink) =>
-            link.target === target && link.port === to.port && ['', link.service].includes(to.service);
+            !link.isTargetGone &&
+            link.target === target &&
+            link.port === to.port &&
+            ['', link.service].includes(to.service);
           for (const { host, port } of reply.app?.links.filter(isRequested) ?? [])
             print(sanitizeLine(`${name} reaches ${typed} at ${host}:${port}.`));
         }),

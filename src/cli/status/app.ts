@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import type { AppLink__Output as AppLink } from '../../generated/covey/v1/AppLink.ts';
 import type { AppReply__Output as AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { LockHolder__Output as LockHolder } from '../../generated/covey/v1/LockHolder.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
@@ -90,7 +91,7 @@ function recordText(
     ['generation', String(record.generation)],
     ['sites', record.urls.join(' ')],
     ['protected', protectionsText(record.protections)],
-    ['links', record.links.map(({ host, port, target }) => `${host}:${port} (${target})`).join(', ')],
+    ['links', record.links.map(linkText).join(', ')],
     ['used by', record.linkedFrom.map(({ app, service, port }) => `${app} (${service}:${port})`).join(', ')],
     ...settings,
     ['locked', lock === null ? '' : lockText(lock)],
@@ -202,4 +203,8 @@ function settingsFields({
     ['in release', pathsFor('release')],
     ['variables', [...new Set(variables.map(({ name }) => name))].join(' ')],
   ];
+}
+
+function linkText({ host, port, target, isTargetGone }: AppLink): string {
+  return `${host}:${port} (${isTargetGone ? 'its target is gone' : target})`;
 }

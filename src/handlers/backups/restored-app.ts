@@ -83,7 +83,8 @@ export function originFieldsOf(
   return {
     continues: periodsUntil(record, backup.at),
     ...(record.update_overrides && { update_overrides: record.update_overrides }),
-    ...(record.links && { links: record.links }),
+    // A link of 0.5.0 would otherwise be bound to whichever app has its target's name now.
+    ...(record.links && { links: record.links.map((link) => ({ ...link, origin: link.origin ?? null })) }),
     ...(names.length > 0 && { former_names: names }),
     ...(sources && { former_sources: sources }),
     ...(original && { restored_from: original }),

@@ -14,6 +14,7 @@ import { linkHandler } from './link-handler.ts';
 import { createLostConnectionFinder } from './lost-connections.ts';
 import { createNodeRelays, findClientWithoutRelay, type NodeRelays } from './node-relays.ts';
 import { LINK_ACCESS_RULES } from './rules.ts';
+import { linkMigrationJobs } from './target-migration.ts';
 
 const RELAY_POLL_MS = 5_000;
 
@@ -51,6 +52,7 @@ export function linksFeature(core: Core): LinksFeature {
       },
     },
     steps: [linkSteps.bind({ links: { apply: relays.apply, pauseClients: createClientPauser(cluster) } })],
+    jobs: () => [linkMigrationJobs(engine)],
     tasks: {
       'link connections': (signal) => closeLostConnections(core, signal),
       'link relays': (signal) => restoreRelays(core, relays, signal),

@@ -41,6 +41,8 @@ function findFault(
   const { link, client, target } = resolved;
   const { app, service, port } = link;
   const unlink = `\`covey app unlink ${client.name} ${shellQuote(target?.name ?? app)}\``;
+  const relink = (to: string) =>
+    `\`covey app link ${client.name} ${shellQuote(to)} ${shellQuote(`${service}:${port}`)}\``;
   const server = running.find(({ name }) => name === target?.record.ct[service]);
   if (server && target?.record.master === node && Object.keys(server.networks).length === 0)
     return {
@@ -51,7 +53,7 @@ function findFault(
   if (target === undefined)
     return {
       cause: 'its target no longer exists, or has another owner',
-      hint: `Restore the target, or run ${unlink}.`,
+      hint: `Restore the target from its backup, or run ${unlink}. To use a new app that has the name ${app}, run ${relink(app)}.`,
     };
   if (!Object.hasOwn(target.record.ct, service))
     return {
@@ -61,6 +63,6 @@ function findFault(
   if (!findClientWithoutRelay(resolved, running)) return undefined;
   return {
     cause: 'its relay is not running',
-    hint: `Run \`covey app link ${client.name} ${target.name} ${shellQuote(`${service}:${port}`)}\`.`,
+    hint: `Run ${relink(target.name)}.`,
   };
 }

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { linkTargetFieldsOf } from '../../app/link-target.ts';
 import { type AppLink, linkAddressOf, linkHostOf } from '../../app/links.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import { findLinkTarget } from '../../cluster/links.ts';
@@ -50,11 +51,16 @@ export function withRequestedLink(
     throw new CoveyError('refused', `${client.name} already has ${MAX_LINKS} links, which is the limit.`, {
       hint: `Remove one with \`covey app unlink ${client.name} TARGET\`.`,
     });
-  const { owner, former_names: formerNames } = target.record;
-  // The clock of the node that renamed the target may be ahead of this one.
-  const at = Math.max(Date.now(), ...(formerNames ?? []).map(({ until }) => until));
+  const { owner } = target.record;
   const id = randomBytes(16).toString('hex');
-  const link = { id, app: target.name, at, ...(owner && { owner }), service, port, host };
+  const link = {
+    id,
+    ...linkTargetFieldsOf(target, Date.now()),
+    ...(owner && { owner }),
+    service,
+    port,
+    host,
+  };
   return { links: [...others, link], link };
 }
 

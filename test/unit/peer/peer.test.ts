@@ -84,6 +84,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     "Cannot cache another node's certificates for the maintenance page",
     'Cannot check the certificate of a DNS challenge',
     'Cannot run a scheduled job',
+    "Cannot store the identity of a link's target",
     "Cannot sync this node's copy of the pushed commits",
     'Cannot apply the `follow` setting of the compose file',
     'Cannot check the branch for new commits to deploy',

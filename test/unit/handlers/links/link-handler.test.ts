@@ -1,12 +1,14 @@
 import { expect, test } from 'vitest';
+import { findLinkTarget } from '../../../../src/cluster/links.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import { linkHandler } from '../../../../src/handlers/links/link-handler.ts';
 import { LINK_ACCESS_RULES } from '../../../../src/handlers/links/rules.ts';
+import { linkMigrationJobs } from '../../../../src/handlers/links/target-migration.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { LINK, PG, READER } from './support.ts';
+import { LINK, PG, READER, viewWith } from './support.ts';
 
 const signal = new AbortController().signal;
 const REQUEST = {
@@ -21,10 +23,10 @@ const REQUEST = {
 };
 const UNLINKED = { ...READER, links: undefined };
 
-function createCluster(apps: Record<string, object>, { version = '0.5.0', caller = {} } = {}) {
+function createCluster(apps: Record<string, object>, { caller = {} } = {}) {
   const kv = fakeKv();
   for (const [name, record] of Object.entries(apps)) kv.write(`app/${name}`, JSON.stringify(record));
-  const entries = [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }];
+  const entries = [{ key: 'peer', value: JSON.stringify({ version: '0.5.0', address: '' }) }];
   const guard = { op: 'check-not-exists', key: 'lock-lost' };
   const context = fakeContext({
     node: 'n1',
@@ -41,6 +43,7 @@ function createCluster(apps: Record<string, object>, { version = '0.5.0', caller
   });
   const call = { signal, caller: { name: 'anna', role: 'admin', ...caller } } as const;
   return {
+    jobs: async (reader: object) => linkMigrationJobs(context).jobs(viewWith({ reader })),
     links: async () => JSON.parse((await kv.get('app/reader'))?.value ?? '').links,
     link: (request: object = {}) => Array.fromAsync(linkHandler(context)({ ...REQUEST, ...request }, call)),
   };
@@ -106,6 +109,40 @@ test('a link whose target has another owner now is replaced', async () => {
   const { link, links } = createCluster({ pg: { ...PG, owner: 'bob' }, reader: READER });
   await link();
   expect(await links()).toMatchObject([{ owner: 'bob', id: expect.not.stringMatching(LINK.id) }]);
+});
+
+const createdAt = (time: number) => ({ ...PG, created_at: time });
+
+test('a link stays broken if its target is renamed and destroyed and the name is reused, until it is made again', async () => {
+  const first = createCluster({ pg: createdAt(50), reader: UNLINKED });
+  await first.link();
+  const [stored] = await first.links();
+  const pg = createdAt(stored.at + 2);
+  const old = { ...createdAt(50), former_names: [{ name: 'pg', until: stored.at + 1 }] };
+  expect(findLinkTarget(viewWith({ pg, old }), stored)?.name).toBe('old');
+  expect(findLinkTarget(viewWith({ pg }), stored)).toBeUndefined();
+
+  const second = createCluster({ pg, reader: { ...READER, links: [stored] } });
+  await second.link();
+  const links = await second.links();
+  expect(links.map((link) => findLinkTarget(viewWith({ pg }), link)?.name)).toEqual(['pg']);
+});
+
+test.each([
+  ['its target', { pg: createdAt(50) }, 'pg'],
+  ['the new app that it has followed', { pg: createdAt(300) }, 'pg'],
+  ['its renamed target', { pg: createdAt(300), store: { ...renamed, created_at: 50 } }, 'store'],
+  ['no app if its target is gone', {}, undefined],
+])("the client's master binds a link of 0.5.0 to %s", async (_, apps, target) => {
+  const reader = { ...READER, master: 'n1' };
+  const { jobs, links } = createCluster({ ...apps, reader });
+  expect(await jobs(READER)).toEqual([]);
+  for (const job of await jobs(reader)) await job.run(signal);
+  const [link] = await links();
+  expect(link).toMatchObject({ id: LINK.id, host: LINK.host });
+  expect(findLinkTarget(viewWith(apps), link)?.name).toBe(target);
+  expect(findLinkTarget(viewWith({ pg: createdAt(400) }), link)).toBeUndefined();
+  expect(await jobs({ ...reader, links: [link] })).toEqual([]);
 });
 
 test('a link to a destroyed app can be removed under its name', async () => {

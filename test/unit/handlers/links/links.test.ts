@@ -1,8 +1,10 @@
 import { describe, expect, test, vi } from 'vitest';
-import { findLinkTarget } from '../../../../src/cluster/links.ts';
+import { parseRecord } from '../../../../src/app/record.ts';
+import { describeLinksOf, findLinkTarget } from '../../../../src/cluster/links.ts';
 import { type ClusterView, recordOf } from '../../../../src/cluster/view.ts';
 import { linkRelayName } from '../../../../src/docker/links/relays.ts';
 import { linkWarnings } from '../../../../src/engine/operations/link-warnings.ts';
+import { originFieldsOf } from '../../../../src/handlers/backups/restored-app.ts';
 import { createClientPauser, pauseRequestsHandler } from '../../../../src/handlers/links/client-pauses.ts';
 import { linkCheck } from '../../../../src/handlers/links/link-check.ts';
 import { createLostConnectionFinder } from '../../../../src/handlers/links/lost-connections.ts';
@@ -25,8 +27,61 @@ test.each([
   ['the first app that gave up the name', { later: renamedAt(300), store: renamedAt(200) }, 'store'],
   ['no app that gave up the name before the link was made', { pg: PG, store: renamedAt(50) }, 'pg'],
   ['no app of another owner', { pg: { ...PG, owner: 'bob' } }, undefined],
-])('a link leads to %s', (_, apps, name) => {
+])('a link of 0.5.0 that is not migrated yet leads to %s', (_, apps, name) => {
   expect(findLinkTarget(viewWith(apps), LINK)?.name).toBe(name);
+});
+
+const ORIGINAL = { ...PG, created_at: 50 };
+const NEWER = { ...PG, created_at: 300 };
+const restoredFrom = (from: number, until: number) => ({ ...NEWER, continues: [{ from, until }] });
+
+test.each([
+  ['its target', 50, { pg: ORIGINAL }, 'pg'],
+  ['its renamed target', 50, { pg: NEWER, store: { ...renamedAt(200), created_at: 50 } }, 'store'],
+  ['no new app with the name of its destroyed target', 50, { pg: NEWER }, undefined],
+  [
+    'no new app that has given up that name',
+    50,
+    { store: { ...renamedAt(400), created_at: 300 } },
+    undefined,
+  ],
+  [
+    'no older app that was given that name',
+    0,
+    { pg: { ...PG, former_names: [{ name: 'other', until: 200 }] } },
+    undefined,
+  ],
+  ['its target from a backup that is older than the link', 50, { pg: restoredFrom(50, 60) }, 'pg'],
+  ['no earlier app of that name from its backup', 50, { pg: restoredFrom(10, 20) }, undefined],
+  ['no copy of its target', 50, { pg: { ...NEWER, restored_from: 'store' } }, undefined],
+  ['its target that has no creation time', 0, { pg: PG }, 'pg'],
+  ['its restored target that had no creation time', 0, { pg: restoredFrom(0, 60) }, 'pg'],
+  [
+    'the app that had the name at its time, if the origin is unknown',
+    null,
+    { pg: restoredFrom(50, 150) },
+    'pg',
+  ],
+  ['no new app, if the origin is unknown', null, { pg: NEWER }, undefined],
+])('a link leads to %s', (_, origin, apps, name) => {
+  expect(findLinkTarget(viewWith(apps), { ...LINK, origin })?.name).toBe(name);
+});
+
+test('a client that is restored from a backup of 0.5.0 does not reach a new app with the name of its target', () => {
+  const record = parseRecord('reader', JSON.stringify(READER));
+  const [link] = originFieldsOf('reader', { app: 'reader', at: 150 }, record).links ?? [];
+  const targets = [ORIGINAL, NEWER].map((pg) => findLinkTarget(viewWith({ pg }), link)?.name);
+  expect(targets).toEqual(['pg', undefined]);
+});
+
+const WITH_REUSED_NAME = { pg: NEWER, reader: { ...READER, links: [{ ...LINK, origin: 50 }] } };
+
+test('the API marks a link whose target is gone, and does not list it for the app that has its name', () => {
+  const view = viewWith(WITH_REUSED_NAME);
+  const [pg, reader] = ['pg', 'reader'].map((name) =>
+    describeLinksOf(view, { name, record: recordOf(view, name) }),
+  );
+  expect([pg, reader]).toEqual([{}, { links: [expect.objectContaining({ isTargetGone: true })] }]);
 });
 
 test.each([
@@ -81,6 +136,7 @@ describe('the check of links', () => {
     ['a stopped client', 'n2', APPS, [], undefined],
     ['a missing relay', 'n2', APPS, [client], 'relay is not running'],
     ['a destroyed target', 'n2', { reader: READER }, [], 'no longer exists'],
+    ['a destroyed target whose name is reused', 'n2', WITH_REUSED_NAME, [], 'no longer exists'],
     ['a destroyed target on an uninvolved node', 'n3', { reader: READER }, [], undefined],
     ['a removed service', 'n2', { ...APPS, pg: { ...PG, ct: {} } }, [], 'has no service db'],
     ['a service on the host network', 'n1', APPS, [running('pg-db-1', 'pg', {})], 'no network address'],
