@@ -21,7 +21,7 @@ const layers = {
   rpc: ['generated', 'access'],
   consul: [],
   git: ['app'],
-  docker: ['access', 'app', 'git'],
+  docker: ['access', 'render', 'app', 'git'],
   volumes: [],
   lease: ['app', 'consul', 'docker'],
   cluster: [
@@ -67,6 +67,20 @@ layers.cli = ['config', 'generated', 'access', 'drill', 'rpc', 'workflows', 'ui'
  * nodes do that. The CLI loads these files on demand.
  */
 const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/|import/)';
+
+/** The modules that parse a CADDYFILE or a HAPROXY, or return its contents. */
+const ROUTE_PARSERS = ['^src/render/caddyfile/', '^src/render/haproxy/(binds|definition|describe)[.]ts$'];
+
+/** Those among them that only validate or change a text. Every layer above `render` may use them. */
+const ROUTE_TEXT_TOOLS = '^src/render/caddyfile/(confinement|problems|transform)[.]ts$';
+
+/** One directory describes the routes, and one module joins the services' texts for the record. */
+const ROUTE_READERS = [
+  '^src/app/entrances/(describe-routes|old-routes|record-traits|text-routes)[.]ts$',
+  '^src/app/definition/proxy-routes[.]ts$',
+  // Not converted yet.
+  '^src/handlers/(up/settings-handler|routes/site-protection/port-rules)[.]ts$',
+];
 
 const HANDLERS = join(import.meta.dirname, 'src/handlers');
 
@@ -173,6 +187,13 @@ const forbidden = [
     name: 'feature-contract-imports-no-feature',
     from: { path: '^src/handlers/[^/]+[.]ts$' },
     to: { path: '^src/handlers/[^/]+/' },
+  },
+  {
+    name: 'only-render-parses-proxy-configuration',
+    comment:
+      'Use `routesOf` or another query in src/app/entrances, or move the check or the change to render.',
+    from: { path: '^src/', pathNot: [...['render', 'proxy'].map(directory), ...ROUTE_READERS] },
+    to: { path: ROUTE_PARSERS, pathNot: ROUTE_TEXT_TOOLS },
   },
   { name: 'no-orphans', from: { orphan: true, path: '^(src|lab|bench|docs)/' }, to: {} },
   {

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
+import { withStoredRoutes } from './entrances/record-routes.ts';
 import { type ImageOrigins, originsSchema } from './origins.ts';
 import { type AppRecord, deployDirectory, recordSchema } from './record.ts';
 import { isSameSettings } from './settings/settings.ts';
@@ -84,13 +85,21 @@ export function withRelease(all: readonly PastRelease[], { leaving, arriving }: 
     ...others,
     ...(retainsLeaving ? [{ ...leaving, images: listed?.images ?? leaving.images }] : []),
   ]);
-  const present = { ...arriving, ended: null };
-  while (Buffer.byteLength(formatReleases([...past, present])) > MAX_RELEASES_BYTES) {
+  let present: PastRelease = { ...arriving, ended: null };
+  const isTooLarge = () => Buffer.byteLength(formatReleases([...past, present])) > MAX_RELEASES_BYTES;
+  // A rollback describes the routes again, so they are worth less than a release.
+  if (isTooLarge()) [past, present] = [past.map(withoutRoutes), withoutRoutes(present)];
+  while (isTooLarge()) {
     if (past.length === 0) return [];
     past = withoutLeastUseful(past);
   }
   return [...past, present];
 }
+
+const withoutRoutes = (release: PastRelease): PastRelease => ({
+  ...release,
+  record: withStoredRoutes(release.record, undefined),
+});
 
 /** Returns the past releases that are retained when one more is added. */
 export function retainedReleases(all: readonly PastRelease[]): readonly PastRelease[] {

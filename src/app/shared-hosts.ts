@@ -1,5 +1,5 @@
 import { memoizeByObject } from '../lib/memoize.ts';
-import { usesClientAuth } from './definition/sites.ts';
+import { usesClientAuth } from './entrances/record-traits.ts';
 import { appModelOf } from './model.ts';
 import type { AppRecord } from './record.ts';
 
@@ -40,7 +40,7 @@ export function findSharedHosts<T extends App>(apps: readonly T[]): [host: strin
  */
 export function areRelayed(apps: readonly App[]): boolean {
   const isSupported = apps.some(({ record }) => appModelOf(record).provesNodeSupport);
-  return isSupported && !apps.some(({ record }) => usesClientAuth(record.caddyfile ?? ''));
+  return isSupported && !apps.some(({ record }) => usesClientAuth(record));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { indexesOfSitesNeeding } from './definition/sites.ts';
+import { indexesOfSitesNeeding } from './entrances/record-traits.ts';
 import type { AppRecord, NamedRecord } from './record.ts';
 
 /** The fields of a record that determine which services are stopped. */
@@ -45,7 +45,7 @@ export const onlyRunningField = (record: StopFields, services?: readonly string[
 export function stoppedSiteIndexes(record: StopFields & Pick<AppRecord, 'caddyfile'>): number[] {
   if (!record.stopped) return [];
   const hosts = stoppedServicesOf(record).flatMap((service) => [service, record.ct[service] ?? service]);
-  return indexesOfSitesNeeding(record.caddyfile, hosts);
+  return indexesOfSitesNeeding(record, hosts);
 }
 
 /** Returns the stop after `services` have been stopped too. An empty list means the whole app. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { haproxyViolations, readHaproxy } from '../render/haproxy/definition.ts';
+import { validateSwarmHaproxy } from '../render/haproxy/checks.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import type { HaproxyDefinition } from '../render/haproxy/sections.ts';
 import { SWARM_PREFIX } from './keys.ts';
@@ -57,11 +57,7 @@ export function parseSwarm(key: string, value: string): SwarmKey {
   const { domains } = parsed.data;
   hostsOfDomains(name, domains);
   try {
-    const haproxy = readHaproxy(parsed.data.haproxy, 'swarm');
-    const refused = haproxyViolations(haproxy, 'swarm');
-    // The error lists each forbidden HAProxy setting with its path.
-    if (refused.length > 0) throw new CoveyError('invalid', refused.join('\n'));
-    return { key, domains, haproxy };
+    return { key, domains, haproxy: validateSwarmHaproxy(parsed.data.haproxy) };
   } catch (thrown) {
     const error = asCoveyError(thrown);
     throw new CoveyError(error.code, `${name}: ${error.message}`, { cause: thrown, hint });

@@ -1,5 +1,5 @@
 import { additionalNodes, balancedServicesOn, majorityOf } from '../app/definition/balanced.ts';
-import { upstreamsOf } from '../app/definition/sites.ts';
+import { upstreamsOf } from '../app/entrances/upstreams.ts';
 import type { AppRecord } from '../app/record.ts';
 import { isServiceStopped, runningServicesOf } from '../app/stopped.ts';
 import type { BalancedNode__Output as BalancedNode } from '../generated/covey/v1/BalancedNode.ts';
@@ -255,7 +255,7 @@ function servicesExpectedOn(node: string, record: AppRecord): readonly string[] 
 /** Returns whether sites send requests to the service, in which case it is not a one-shot task. */
 export function receivesRequests(record: AppRecord, service: string): boolean {
   if (record.balanced?.services.includes(service)) return true;
-  return upstreamsOf(record).some(({ container }) => container === record.ct[service]);
+  return upstreamsOf(record, [service]).length > 0;
 }
 
 /**

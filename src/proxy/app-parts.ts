@@ -1,4 +1,3 @@
-import { hasOwnPorts } from '../app/definition/sites.ts';
 import { appModelOf } from '../app/model.ts';
 import type { AppRecord } from '../app/record.ts';
 import { siteHosts } from '../app/shared-hosts.ts';
@@ -18,6 +17,7 @@ import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/ca
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
+import { hasOwnPorts } from '../render/haproxy/sections.ts';
 import { wildcardFor } from '../render/wildcards.ts';
 import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';

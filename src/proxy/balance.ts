@@ -1,5 +1,5 @@
 import { type Balanced, balancedServicesOn } from '../app/definition/balanced.ts';
-import { upstreamsOf } from '../app/definition/sites.ts';
+import { upstreamsOf } from '../app/entrances/upstreams.ts';
 import { type AppRecord, siteUrls } from '../app/record.ts';
 import type { BalanceState, ClusterView } from '../cluster/view.ts';
 import type { CaddyBalance } from '../render/balance.ts';
@@ -39,9 +39,8 @@ export function spreadPorts(
   };
 }
 
-function upstreams({ balanced, caddyfile, ct }: AppRecord): string[] {
-  const own = Object.entries(ct).filter(([service]) => balanced?.services.includes(service));
-  return upstreamsOf({ caddyfile, ct: Object.fromEntries(own) }).map(
+function upstreams(record: AppRecord): string[] {
+  return upstreamsOf(record, record.balanced?.services ?? []).map(
     ({ container, port, onHost }) => `${container}${onHost ? HOST_UPSTREAM_SUFFIX : ''}:${port}`,
   );
 }

@@ -1,6 +1,6 @@
-import { withReplacedUpstreams } from '../app/replace-upstreams.ts';
 import type { ContainerReplacements } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
+import { withReplacedUpstreams } from '../render/caddyfile/transform.ts';
 
 /**
  * Sets the hosts that replace an app's container names on this node, and resolves once Caddy uses

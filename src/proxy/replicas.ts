@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { projectOf } from '../app/identity.ts';
 import { deployDirectory } from '../app/record.ts';
-import { hasUpstreamName, upstreamName } from '../app/replace-upstreams.ts';
+import { hasUpstreamName, upstreamName } from '../app/upstream-name.ts';
 import type { ClusterView, ContainerReplacements } from '../cluster/view.ts';
 
 /** The fields of a container that are needed to route requests to it. */

@@ -68,3 +68,7 @@ export function routeApp(
     ...validateRelease(source, project),
   };
 }
+
+/** Returns the `haproxy` of a record with a generated entry for one port. */
+export const generatedHaproxy = (project: string, port: number) =>
+  routeApp({ web: publish(`${port}:${port}`) }, { project }).release?.haproxy ?? {};

@@ -2,12 +2,12 @@ import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
+import { upstreamHostsIn } from '../entrances/text-routes.ts';
 import type { ReleaseVolume } from '../release.ts';
 import { type CoveyExtension, declaredSettingKeys } from '../settings/extension.ts';
 import { joinsNetwork, resemblesCoveyDriver, serviceReplicas } from './compose.ts';
 import { isProxyPort, type PublishedPort } from './host-needs.ts';
 import { hostSitePortsOf } from './service-routes.ts';
-import { upstreamsOf } from './sites.ts';
 
 /** Warnings about compose files that are valid, but unlikely to work as their author expects. */
 
@@ -72,8 +72,7 @@ export function unreachableUpstreamWarnings(
 ): Problem[] {
   return runningServices(config).flatMap(([name, service]) => {
     if (joinsNetwork(config, service, CLUSTER_NETWORK)) return [];
-    const ct = { service: name, container: containers[name] ?? name };
-    if (upstreamsOf({ caddyfile, ct }).every(({ onHost }) => onHost)) return [];
+    if (upstreamHostsIn(caddyfile, [name, containers[name] ?? name]).length === 0) return [];
     return createWarning('service-unreachable', {
       subject: name,
       message: `A CADDYFILE sends requests to service ${name}, but Caddy cannot reach it, because it is not on the network ${CLUSTER_NETWORK}.`,

@@ -1,13 +1,10 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { siteAddresses } from '../../render/caddyfile/address.ts';
-import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { isHaproxyIdentifier } from '../../render/haproxy/line.ts';
 import type { ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
-import { containerName } from './compose.ts';
+import type { SiteRoute } from '../entrances/routes.ts';
 import { routeTextsOf } from './service-routes.ts';
-import { upstreamsOf } from './sites.ts';
 
 /** The label that runs a service on several nodes: `all`, or comma-separated node names. */
 const NODES_LABEL = 'covey.nodes';
@@ -134,9 +131,8 @@ interface Volume {
 }
 
 interface BalanceContext {
-  project: string;
-  /** Each service's CADDYFILE, with `$CONTAINER` replaced. */
-  sites: ReadonlyMap<string, string>;
+  /** The routes of the sites that each service defines. */
+  sites: ReadonlyMap<string, readonly SiteRoute[]>;
   /** Each service's HAPROXY. */
   ports: ReadonlyMap<string, ServiceHaproxy>;
   /** The app's own volumes, without the external ones. */
@@ -172,7 +168,7 @@ export function parseBalanceSpec(
   const balanced: BalanceSpec = {
     nodes: first.nodes.length === 0 ? 'all' : first.nodes,
     services: names,
-    hosts: [...new Set(names.flatMap((name) => hostsIn(context.sites.get(name) ?? '')))],
+    hosts: [...new Set(names.flatMap((name) => hostsIn(context.sites.get(name) ?? [])))],
   };
   const mounted = names.flatMap((name) => mountedBy(config.services[name] ?? {}, context.volumes));
   if (mounted.length > 0) balanced.volumes = [...new Set(mounted.map(({ full }) => full))];
@@ -233,23 +229,24 @@ function serviceFaults(
   name: string,
   all: readonly string[],
   config: ProjectModel,
-  { project, sites, ports, volumes }: BalanceContext,
+  { sites, ports, volumes }: BalanceContext,
 ): string[] {
   const service = config.services[name] ?? {};
-  const caddyfile = sites.get(name) ?? '';
-  const container = containerName(project, name, service);
-  const upstreams = upstreamsOf({ caddyfile, ct: { [name]: container } });
+  const own = sites.get(name) ?? [];
+  const upstreams = own.filter((site) => site.service === name && !site.is_fallback);
   const shared = mountedBy(service, volumes).filter(({ replicated }) => replicated);
   const needed = Object.keys(service.depends_on ?? {}).filter((other) => !all.includes(other));
-  const others = [...sites].filter(([other]) => !all.includes(other)).flatMap(([, text]) => hostsIn(text));
-  const contested = hostsIn(caddyfile).filter((host) => others.includes(host));
+  const others = [...sites]
+    .filter(([other]) => !all.includes(other))
+    .flatMap(([, routes]) => hostsIn(routes));
+  const contested = hostsIn(own).filter((host) => others.includes(host));
   return [
     ...shared.map(
       ({ short }) =>
         `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE_LABEL}: "off"\``,
     ),
     ...(isReachedByPort(config, name) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
-    ...(caddyfile !== '' && (upstreams.length === 0 || upstreams.some(({ http }) => !http))
+    ...(own.length > 0 && (upstreams.length === 0 || upstreams.some(({ protocol }) => protocol))
       ? ['requires a site that sends requests to the container of this service over plain HTTP']
       : []),
     ...needed.map(
@@ -283,9 +280,7 @@ function unpublishedPortFaults(
     );
 }
 
-function hostsIn(caddyfile: string): string[] {
-  return [...new Set(siteAddresses(readCaddyfile(caddyfile)).map(({ host }) => host))];
-}
+const hostsIn = (sites: readonly SiteRoute[]): string[] => [...new Set(sites.map(({ host }) => host))];
 
 /** The parts of a release that a node other than the master needs, besides its directory. */
 export interface NodeReleaseNeeds {

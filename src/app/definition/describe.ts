@@ -1,21 +1,16 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
-import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningFields } from '../../lib/warnings.ts';
 import { renderCaddyPart } from '../../render/caddy.ts';
-import {
-  domainsOfSiteAddresses,
-  siteAddresses,
-  urlsOfSiteAddresses,
-} from '../../render/caddyfile/address.ts';
-import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { printCaddyfile } from '../../render/caddyfile/printer.ts';
+import { toCaddy2 } from '../../render/caddyfile/transform.ts';
 import { renderHaproxyApp } from '../../render/haproxy/config.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
-import { type HaproxyDefinition, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
+import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import type { ProjectModel } from '../compose/model.ts';
-import { describeRoutes } from '../entrances/describe-routes.ts';
+import { describeRoutes, sitesDefinedBy } from '../entrances/describe-routes.ts';
+import { siteAddressesIn } from '../entrances/text-routes.ts';
 import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { newDifferenceWarnings } from '../settings/differences.ts';
@@ -99,7 +94,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const tolerated: string[] = [];
   (isOld ? tolerated : problems).push(...keyProblems(config));
   const routes = readProxyRoutes({ config, containers, nodes, isOld });
-  const { caddyfile, haproxy, sites, ports } = routes;
+  const { caddyfile, haproxy, ports } = routes;
   problems.push(...routes.problems);
   tolerated.push(...routes.tolerated);
   const checkUrls = Object.entries(config.services).flatMap(([name, { environment }]) => {
@@ -149,7 +144,8 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     ...(summary && !isOld ? newDifferenceWarnings(summary, summaryOf(before)) : []),
   ];
   if (problems.length > 0) return { problems, warnings };
-  const balancing = parseBalanceSpec(config, { project, sites, ports, volumes });
+  const sites = new Map(services.map((name) => [name, sitesDefinedBy(config, name, containers)]));
+  const balancing = parseBalanceSpec(config, { sites, ports, volumes });
   const startFirst = findStartFirstSwap(config, {
     releaseDir,
     before,
@@ -157,7 +153,6 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   });
   problems.push(...balancing.problems, ...startFirst.problems, ...sharingProblems);
   if (problems.length > 0) return { problems, warnings };
-  const addresses = siteAddresses(readCaddyfile(caddyfile));
   const variables = variablesOf(config);
   const { takeover, update } = extension;
   const follow = parseFollowOptions(extension.follow);
@@ -166,8 +161,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     containers,
     volumes,
     caddyfile,
-    urls: urlsOfSiteAddresses(addresses),
-    domains: domainsOfSiteAddresses(addresses),
+    ...siteAddressesIn(caddyfile),
     haproxy,
     routes: describeRoutes(source),
     ...(before && { runningRoutes: describeRoutes({ ...source, config: before }) }),
@@ -260,19 +254,6 @@ function renderingProblems(name: string, { caddyfile, domains, haproxy }: Releas
   });
 }
 
-/** A port that an app opens: its HAProxy frontend, and the argument of its `bind`. */
-export interface AppPort {
-  frontend: string;
-  bind: string;
-}
-
-/** Returns the ports that a release opens on every node, excluding rules for ports 80 and 443. */
-export function appPorts(release: Pick<Release, 'haproxy'>): AppPort[] {
-  return Object.entries(release.haproxy as HaproxyDefinition).flatMap(([frontend, entry]) =>
-    isBuiltInFrontend(frontend) ? [] : (entry.frontend?.bind ?? []).map((bind) => ({ frontend, bind })),
-  );
-}
-
 /**
  * Converts each service's CADDYFILE to Caddy 2 syntax, leaving `$CONTAINER` unchanged. Skips those
  * that cannot be parsed.
@@ -281,7 +262,7 @@ export function caddyfilesInV2(config: ProjectModel): { service: string; caddyfi
   return Object.keys(config.services).flatMap((service) =>
     routeTextsOf(config, service, 'CADDYFILE').flatMap((text) => {
       // `validateRelease` reports a parse error.
-      const caddyfile = unlessInvalid(() => printCaddyfile(readCaddyfile(text)));
+      const caddyfile = toCaddy2(text);
       return caddyfile === undefined ? [] : [{ service, caddyfile }];
     }),
   );

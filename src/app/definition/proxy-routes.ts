@@ -1,12 +1,12 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { joinCaddyfiles } from '../../render/caddyfile/app.ts';
 import { HOST_UPSTREAM_SUFFIX } from '../../render/caddyfile/host-upstreams.ts';
 import {
   caddyfileMissingModules,
   caddyfileProblems,
   caddyfileViolations,
 } from '../../render/caddyfile/problems.ts';
+import { joinCaddyfiles, withOwnContainers } from '../../render/caddyfile/transform.ts';
 import {
   HaproxyFaultsError,
   haproxyViolations,
@@ -15,7 +15,7 @@ import {
 } from '../../render/haproxy/definition.ts';
 import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import type { ProjectModel } from '../compose/model.ts';
-import { withOwnContainers } from '../replace-upstreams.ts';
+import { upstreamHostsIn } from '../entrances/text-routes.ts';
 import { isReachedByPort } from './balanced.ts';
 import { containerNameFault, joinsNetwork } from './compose.ts';
 import {
@@ -26,7 +26,6 @@ import {
   routeTextsOf,
   servicesByAlias,
 } from './service-routes.ts';
-import { upstreamsOf } from './sites.ts';
 
 const CONTAINER = '$CONTAINER';
 
@@ -71,7 +70,7 @@ export function readProxyRoutes(input: RouteInput): ReleaseRoutes {
   routes.caddyfile =
     collectFaults(routes.problems, all, () => joinCaddyfiles([...routes.sites.values()])) ?? '';
   // Also check the containers that the CADDYFILE names directly, without $CONTAINER.
-  for (const { container } of upstreamsOf({ caddyfile: routes.caddyfile, ct: containers })) {
+  for (const container of upstreamHostsIn(routes.caddyfile, Object.values(containers))) {
     const fault = containerNameFault(container, 'caddy');
     if (fault !== undefined)
       routes.problems.push(unresolvableNameError('CADDYFILE', container, fault).message);
@@ -128,7 +127,10 @@ function ownVariableHints(caddyfile: string, name: string, { config }: RouteInpu
 }
 
 /** Maps the names by which a CADDYFILE may refer to the app's containers to those containers. */
-function reachableNames({ config, containers }: RouteInput): Record<string, string> {
+export function reachableNames({
+  config,
+  containers,
+}: Pick<RouteInput, 'config' | 'containers'>): Record<string, string> {
   const services = Object.keys(containers).map((name) => [name, name] as const);
   const entries = [...servicesByAlias(config), ...services].flatMap(([name, service]) => {
     const container = containers[service];

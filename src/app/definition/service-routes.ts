@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { ProjectModel } from '../compose/model.ts';
+import { siteRouteSchema } from '../entrances/routes.ts';
 
 /** The key under which `applySettings` stores the routes of an app's services in its model. */
 export const ROUTES_KEY = 'x-covey-routes';
@@ -8,21 +9,18 @@ export const ROUTES_KEY = 'x-covey-routes';
 export const ROUTE_VARIABLES = ['CADDYFILE', 'HAPROXY'] as const;
 export type RouteVariable = (typeof ROUTE_VARIABLES)[number];
 
+/** Compose prints null for an empty list. */
+const generatedSiteSchema = z.object({
+  ...siteRouteSchema.omit({ service: true, on_host: true }).shape,
+  restricted: z.array(z.string()).nullish(),
+});
+
 const serviceRoutesSchema = z.object({
   /** The generated routes, in the syntax of the variables. Containers never receive them. */
   CADDYFILE: z.string().optional(),
   HAPROXY: z.string().optional(),
   /** The same as data, with an entry for each container port of a site. Version 0.5.0 stored neither list. */
-  sites: z
-    .array(
-      z.object({
-        host: z.string(),
-        path: z.string(),
-        port: z.int(),
-        restricted: z.array(z.string()).nullish(),
-      }),
-    )
-    .optional(),
+  sites: z.array(generatedSiteSchema).optional(),
   ports: z.array(z.object({ entry: z.string(), published: z.int(), target: z.int() })).optional(),
   /** The keys of the external networks that the service joins only for the proxies. */
   addedNetworks: z.array(z.string()).optional(),

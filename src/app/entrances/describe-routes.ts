@@ -4,13 +4,15 @@ import { mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { isReachedByPort } from '../definition/balanced.ts';
 import { containersOf } from '../definition/compose.ts';
-import { generatedRoutesOf, servicesByAlias, writtenRoutesOf } from '../definition/service-routes.ts';
+import { reachableNames } from '../definition/proxy-routes.ts';
+import { generatedRoutesOf, writtenRoutesOf } from '../definition/service-routes.ts';
 import { isDatabasePort, isPrivateStore } from '../settings/routes/known-images.ts';
 import { haproxyOfPorts, publishedRangesOf } from '../settings/routes/ports.ts';
 import { summaryOf } from '../settings/summary.ts';
 import { generatedBy050 } from './old-routes.ts';
 import type { AppRoutes, NetworkRoute, PortRoute, SiteRoute } from './routes.ts';
-import { distinctRoutes, portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
+import { distinctRoutes } from './routes.ts';
+import { portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
 
 export interface RouteSource {
   /** A release's model, with the values that containers get. */
@@ -30,7 +32,9 @@ export function describeRoutes({ config, project, isPreview }: RouteSource): App
   ];
   const isStore = ({ service }: PortRoute) => isPrivateStore(config.services[service]?.image);
   return {
-    sites: distinctRoutes(sitesOf(config, containers)),
+    sites: distinctRoutes(
+      Object.keys(config.services).flatMap((name) => sitesDefinedBy(config, name, containers)),
+    ),
     ports: distinctRoutes(ports.map((port) => (isStore(port) ? { ...port, is_database: true } : port))),
     networks: isPreview ? [] : running.flatMap(([name]) => sharedNetworksOf(config, name, containers)),
   };
@@ -38,29 +42,28 @@ export function describeRoutes({ config, project, isPreview }: RouteSource): App
 
 type Containers = Readonly<Record<string, string>>;
 
-function sitesOf(config: ProjectModel, containers: Containers): SiteRoute[] {
-  const aliases = [...servicesByAlias(config)].map(([alias, name]) => [alias.toLowerCase(), name] as const);
-  const services = new Map([...aliases, ...servicesByHostOf(containers)]);
-  const generated = generatedRoutesOf(config);
-  // A site that needs no container is served even if its service has 0 replicas.
-  return Object.keys(config.services).flatMap((service) => {
-    const texts = [
-      writtenRoutesOf(config, service, 'CADDYFILE'),
-      generatedBy050(generated[service]).CADDYFILE,
-    ];
-    return [
-      ...texts.flatMap((text = '') =>
-        siteRoutesIn(text.replaceAll('$CONTAINER', containers[service] ?? service), services),
-      ),
-      ...(generated[service]?.sites ?? []).map(({ host, path, port, restricted }) => ({
-        host,
-        path,
-        service,
-        port,
-        restricted: restricted ?? [],
-      })),
-    ];
-  });
+/** Returns the routes of the sites that a service defines. They may lead to other services, or to none. */
+export function sitesDefinedBy(config: ProjectModel, service: string, containers: Containers): SiteRoute[] {
+  const names = Object.entries(reachableNames({ config, containers })).map(
+    ([name, container]) => [name.toLowerCase(), container.toLowerCase()] as const,
+  );
+  const byContainer = servicesByHostOf(containers);
+  const services = new Map([
+    ...byContainer,
+    ...names.map(([name, each]) => [name, byContainer.get(each) ?? ''] as const),
+  ]);
+  const read = (text = '') =>
+    siteRoutesIn(text.replaceAll('$CONTAINER', containers[service] ?? service), services);
+  const routes = generatedRoutesOf(config)[service];
+  const generated = [
+    ...read(generatedBy050(routes).CADDYFILE),
+    ...(routes?.sites ?? []).map((site) => ({ ...site, service, restricted: site.restricted ?? [] })),
+  ];
+  const isOnHost = config.services[service]?.network_mode === 'host';
+  return [
+    ...read(writtenRoutesOf(config, service, 'CADDYFILE')),
+    ...generated.map((site) => (isOnHost ? { ...site, on_host: true } : site)),
+  ];
 }
 
 /** Returns the ports of HAProxy. A handwritten entry can extend a generated one, so they are merged first. */

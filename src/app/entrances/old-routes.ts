@@ -7,7 +7,8 @@ import type { ServiceRoutes } from '../definition/service-routes.ts';
 import type { AppRecord } from '../record.ts';
 import { haproxyOfPorts } from '../settings/routes/ports.ts';
 import type { AppRoutes } from './routes.ts';
-import { distinctRoutes, portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
+import { distinctRoutes } from './routes.ts';
+import { portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
 
 /** Returns the generated texts of a pinned model that does not have their routes as data. */
 export const generatedBy050 = ({ CADDYFILE, HAPROXY, sites, ports }: ServiceRoutes = {}) => ({

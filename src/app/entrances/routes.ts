@@ -2,7 +2,7 @@
 import { z } from 'zod';
 
 /** An address of a site with one of its upstreams. A site with several upstreams has a route for each. */
-const siteRouteSchema = z.looseObject({
+export const siteRouteSchema = z.looseObject({
   /** In lower case and without a port. It may start with `*.`. */
   host: z.string(),
   /** A prefix such as `/api`, without a trailing slash. Empty for the whole host. */
@@ -16,6 +16,14 @@ const siteRouteSchema = z.looseObject({
    * root of the host, and an empty one stands for the whole site.
    */
   restricted: z.array(z.string()),
+  /** How Caddy connects to the port. Absent for plain HTTP/1.1. `other`: FastCGI, or another transport. */
+  protocol: z.enum(['https', 'h2c', 'other']).optional(),
+  /** The name that Caddy uses in its TLS handshake, if it is fixed. */
+  server_name: z.string().optional(),
+  /** True if the container is on the host network, so that the port is one of the node. */
+  on_host: z.boolean().optional(),
+  /** True if the port gets a request only after certain responses of another one. It may be unused. */
+  is_fallback: z.boolean().optional(),
 });
 export type SiteRoute = z.output<typeof siteRouteSchema>;
 
@@ -64,3 +72,8 @@ export const releaseRoutesSchema = z.looseObject({
   is_partial: z.boolean().optional(),
 });
 export type AppRoutes = z.output<typeof releaseRoutesSchema>;
+
+/** Removes repeated routes, such as those of `http://HOST` and `https://HOST`. */
+export const distinctRoutes = <Route>(routes: readonly Route[]): Route[] => [
+  ...new Map(routes.map((route) => [JSON.stringify(route), route])).values(),
+];

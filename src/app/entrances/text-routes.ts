@@ -1,38 +1,68 @@
-// Turns a CADDYFILE and a HAPROXY into routes. No other module outside `render` and `proxy` reads them.
+// Turns a CADDYFILE and a HAPROXY into data. Outside `render` and `proxy`, only this directory may read them.
+import { domainsOfSiteAddresses, urlsOfSiteAddresses } from '../../render/caddyfile/address.ts';
 import { describeCaddyfile } from '../../render/caddyfile/describe.ts';
-import { withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';
+import { HOST_UPSTREAM_SUFFIX, withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';
 import { pathPrefixOf } from '../../render/caddyfile/restrictions.ts';
 import { describeHaproxy } from '../../render/haproxy/describe.ts';
 import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import { isDatabasePort } from '../settings/routes/known-images.ts';
-import type { PortRoute, SiteRoute } from './routes.ts';
+import { distinctRoutes, type PortRoute, type SiteRoute } from './routes.ts';
 
 /** Maps each name by which a proxy can refer to a container of the app to its service. Keys are lower case. */
 export type ServicesByHost = ReadonlyMap<string, string>;
 
 /** @param containers service -> container */
 export const servicesByHostOf = (containers: Readonly<Record<string, string>>): ServicesByHost =>
-  new Map([
-    ...Object.keys(containers).map((service) => [service.toLowerCase(), service] as const),
-    ...Object.entries(containers).map(([service, name]) => [name.toLowerCase(), service] as const),
-  ]);
+  new Map(Object.entries(containers).map(([service, name]) => [name.toLowerCase(), service]));
 
 /** Returns the routes of a CADDYFILE in which `$CONTAINER` has been replaced. */
 export function siteRoutesIn(caddyfile: string, services: ServicesByHost): SiteRoute[] {
-  return describeCaddyfile(caddyfile).flatMap(({ addresses, upstreams, restricted }) => {
-    const own = upstreams.flatMap(({ host, port }) => {
+  return describeCaddyfile(caddyfile).flatMap(({ served, proxies, restricted }) => {
+    const own = proxies.flat().flatMap(({ host, port, protocol, serverName, isFallback }) => {
       const service = services.get(withoutHostSuffix(host));
-      return service === undefined ? [] : [{ service, port }];
+      if (service === undefined) return [];
+      return {
+        service,
+        port,
+        ...(protocol !== 'http' && { protocol }),
+        ...(serverName && { server_name: serverName }),
+        ...(host.endsWith(HOST_UPSTREAM_SUFFIX) && { on_host: true }),
+        ...(isFallback && { is_fallback: true }),
+      };
     });
-    return addresses.flatMap(({ host, path = '' }) =>
-      (own.length > 0 ? own : [{ service: '', port: 0 }]).map((upstream) => ({
-        host,
-        path: pathPrefixOf(path),
-        ...upstream,
-        restricted: [...restricted],
-      })),
+    const upstreams = own.length > 0 ? distinctRoutes(own) : [{ service: '', port: 0 }];
+    return served.flatMap(({ host, path = '' }) =>
+      upstreams.map((each) => ({ host, path: pathPrefixOf(path), ...each, restricted: [...restricted] })),
     );
   });
+}
+
+/** Returns the names among `hosts` to which a CADDYFILE sends requests through a network of containers. */
+export function upstreamHostsIn(caddyfile: string, hosts: readonly string[]): string[] {
+  const named = new Set(
+    describeCaddyfile(caddyfile).flatMap(({ proxies }) => proxies.flat().map(({ host }) => host)),
+  );
+  return hosts.filter((host) => named.has(host.toLowerCase()));
+}
+
+const addressesIn = (caddyfile: string) =>
+  distinctRoutes(describeCaddyfile(caddyfile).flatMap(({ addresses }) => addresses));
+
+/** Returns no hosts for an invalid text, which the validation of the release reports. */
+export const siteHostsIn = (caddyfile: string): string[] => [
+  ...new Set(addressesIn(caddyfile).map(({ host }) => host)),
+];
+
+/** Returns the `urls` and the `domains` of a release. */
+export function siteAddressesIn(caddyfile: string): { urls: string[]; domains: string[] } {
+  const addresses = addressesIn(caddyfile);
+  return { urls: urlsOfSiteAddresses(addresses), domains: domainsOfSiteAddresses(addresses) };
+}
+
+/** Whether a CADDYFILE has sites, and none of them needs a container. */
+export function isStandaloneCaddyfile(caddyfile: string): boolean {
+  const sites = describeCaddyfile(caddyfile);
+  return sites.length > 0 && sites.every(({ isStandalone }) => isStandalone);
 }
 
 interface HaproxyContext {
@@ -63,8 +93,3 @@ export function portRoutesIn(definition: HaproxyDefinition, context: HaproxyCont
     };
   });
 }
-
-/** Removes repeated routes, such as those of `http://HOST` and `https://HOST`. */
-export const distinctRoutes = <Route>(routes: readonly Route[]): Route[] => [
-  ...new Map(routes.map((route) => [JSON.stringify(route), route])).values(),
-];

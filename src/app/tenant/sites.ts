@@ -1,14 +1,10 @@
-import { siteAddresses } from '../../render/caddyfile/address.ts';
-import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { ForbiddenTargetError } from '../../render/caddyfile/target-checks.ts';
-import { validateCaddyfile } from '../../render/caddyfile/validate.ts';
-import { parseHaproxy } from '../../render/haproxy/definition.ts';
-import { parseBindPorts } from '../../render/haproxy/line.ts';
-import { frontendBinds, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
+import { isReadableCaddyfile, tenantCaddyfileFaults } from '../../render/caddyfile/confinement.ts';
+import { withOwnContainers } from '../../render/caddyfile/transform.ts';
+import { forbiddenTenantLines, nodePortsByEntry } from '../../render/haproxy/confinement.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { parseCheckUrls } from '../definition/checks.ts';
 import { generatedRoutesOf, ROUTES_KEY, writtenRoutesOf } from '../definition/service-routes.ts';
-import { withOwnContainers } from '../replace-upstreams.ts';
+import { siteHostsIn } from '../entrances/text-routes.ts';
 import { isHostAllowed, isPortAllowed, portRangeHint } from './hosts.ts';
 import { ignoreInvalid, type PolicyFault, type PolicyScope } from './rule.ts';
 
@@ -25,19 +21,12 @@ function hostFaults(hosts: readonly string[], { limits }: PolicyScope): SiteFaul
 }
 
 function portFaults(source: string, { limits: { ports } }: PolicyScope): SiteFault[] {
-  return Object.entries(parseHaproxy(source)).flatMap(([key, { frontend, backends }]) => {
-    if (isBuiltInFrontend(key)) {
-      const what = `${key} is the frontend that all sites share`;
-      return [{ what, instead: 'Use `CADDYFILE` instead.', needle: key }];
+  return nodePortsByEntry(source).flatMap(({ entry, ranges }) => {
+    if (ranges === undefined) {
+      const what = `${entry} is the frontend that all sites share`;
+      return [{ what, instead: 'Use `CADDYFILE` instead.', needle: entry }];
     }
-    const bound = frontendBinds(frontend ?? {}).flatMap((bind) => {
-      const ranges = parseBindPorts(bind);
-      return typeof ranges === 'string' ? [] : ranges;
-    });
-    const peers = backends.flatMap(({ peer_port: port }) =>
-      port === undefined ? [] : [[port, port] as const],
-    );
-    return [...bound, ...peers]
+    return ranges
       .filter(([from, to]) => !isPortAllowed(from, to, ports))
       .map(([from, to]) => ({
         what: `you are not allowed to use node port ${from === to ? from : `${from}-${to}`}`,
@@ -47,34 +36,8 @@ function portFaults(source: string, { limits: { ports } }: PolicyScope): SiteFau
   });
 }
 
-/**
- * The allowed HAProxy lines. HAProxy can reach all containers, but none of these lines makes it
- * contact anything except the service's own container.
- */
-const ALLOWED_LINES = [
-  /^(?:no )?option (?:tcplog|httplog|tcpka|clitcpka|srvtcpka|dontlognull|redispatch|nolinger|forwardfor|abortonclose)$/,
-  /^(?:maxconn|retries|timeout [a-z-]+) \w+$/,
-  /^balance (?:roundrobin|leastconn|source|first)$/,
-  /^acl [\w.-]+ src(?: [\d.:a-f/]+)+$/i,
-  /^tcp-request (?:connection|content) (?:accept|reject)(?: (?:if|unless) [\w.! -]+)?$/,
-  /^tcp-request inspect-delay \w+$/,
-];
-const ALLOWED_BIND = /^[\w.:*[\]-]+(?: accept-proxy)?$/;
-const ALLOWED_SERVER_OPTIONS =
-  /^(?:check|backup|send-proxy(?:-v2)?|(?:inter|rise|fall|maxconn|weight) \w+| )*$/;
-
 function lineFaults(source: string): SiteFault[] {
-  const words = (text: string) => text.trim().replace(/\s+/g, ' ');
-  const forbidden = Object.values(parseHaproxy(source)).flatMap(({ frontend, backends }) => [
-    ...(frontend?.bind ?? []).filter((text) => !ALLOWED_BIND.test(words(text))),
-    ...[...(frontend?.options ?? []), ...backends.flatMap(({ options }) => options ?? [])].filter(
-      (text) => !ALLOWED_LINES.some((line) => line.test(words(text))),
-    ),
-    ...backends.flatMap(({ server_option: text = '' }) =>
-      ALLOWED_SERVER_OPTIONS.test(words(text)) ? [] : [text],
-    ),
-  ]);
-  return forbidden.map((text) => ({
+  return forbiddenTenantLines(source).map((text) => ({
     what: `the line "${text}" is not allowed for tenants`,
     instead:
       'Use only timeouts, limits, `balance`, health checks and rules on the client address (`acl … src`).',
@@ -89,30 +52,22 @@ function lineFaults(source: string): SiteFault[] {
  * before the check. Faults that apply to every app are reported elsewhere.
  */
 function reachFaults(text: string, { project, upstreamServices }: PolicyScope): SiteFault[] {
-  const containers = upstreamServices.map((name) => [name, `${project}-${name}-1`] as const);
-  const file = readCaddyfile(withOwnContainers(text, Object.fromEntries(containers)));
-  const own = new Set(containers.map(([, container]) => container.toLowerCase()));
-  const isOwn = (host: string) => host === '$container' || own.has(host.replace(/\d+$/, '1'));
-  const generalFaults = new Set(validateCaddyfile(file, []).map(({ message }) => message));
-  const faults = validateCaddyfile(file, [], isOwn).filter(({ message }) => !generalFaults.has(message));
-  return faults.map((fault) => {
-    const instead = fault.hint ?? '';
-    return fault instanceof ForbiddenTargetError
-      ? { what: `${fault.target} ${fault.why}`, instead, needle: fault.target }
-      : { what: fault.message, instead };
-  });
+  const containers = Object.fromEntries(upstreamServices.map((name) => [name, `${project}-${name}-1`]));
+  return tenantCaddyfileFaults(withOwnContainers(text, containers), Object.values(containers)).map(
+    ({ message, hint, target }) => ({
+      what: message,
+      instead: hint,
+      ...(target !== undefined && { needle: target }),
+    }),
+  );
 }
 
 const VARIABLES: Readonly<Record<string, (value: string, scope: PolicyScope) => SiteFault[]>> = {
   // A file that parses but cannot be checked is an error.
   CADDYFILE: (value, scope) =>
-    ignoreInvalid(() => [readCaddyfile(value)]).flatMap((file) => [
-      ...hostFaults(
-        siteAddresses(file).map(({ host }) => host),
-        scope,
-      ),
-      ...reachFaults(value, scope),
-    ]),
+    isReadableCaddyfile(value)
+      ? [...hostFaults(siteHostsIn(value), scope), ...reachFaults(value, scope)]
+      : [],
   HAPROXY: (value, scope) => ignoreInvalid(() => [...portFaults(value, scope), ...lineFaults(value)]),
   // The Consul agent requests these URLs from the node, which has more network access than the app.
   CONSUL_CHECK_URLS: (value, scope) => {

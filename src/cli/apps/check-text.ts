@@ -1,5 +1,4 @@
 import { relative } from 'node:path';
-import { appPorts } from '../../app/definition/describe.ts';
 import { replicationIntervalMs, schedulesOf, snapshotIntervalMs } from '../../app/definition/schedules.ts';
 import type { Release } from '../../app/release.ts';
 import { formatDuration } from '../../lib/durations.ts';
@@ -122,10 +121,7 @@ function releaseLines({ serviceJson, checks, unprotected }: ProjectCheckResult, 
     ),
     ...section('sites', release.urls),
     ...section('services on several nodes', balancedLines(release)),
-    ...section(
-      'app ports',
-      appPorts(release).map(({ frontend, bind }) => `${frontend}  ${bind}`),
-    ),
+    ...section('app ports', appPortLines(release)),
     ...portLines(publishedPorts(release)),
     ...section('volumes', volumes),
     ...alignedSection(
@@ -157,4 +153,16 @@ function balancedLines({ balanced }: Release): string[] {
 
 function section(title: string, items: readonly string[]): string[] {
   return items.length === 0 ? [] : [`${title}:`, ...items.map((item) => `  ${sanitizeLine(item)}`)];
+}
+
+/** Lists the ports that HAProxy opens, without the rules for ports 80 and 443. */
+function appPortLines({ routes }: Release): string[] {
+  const lines = (routes?.ports ?? []).flatMap(({ entry, published, count, reach }) =>
+    entry && published
+      ? [
+          `${entry}  ${published}${count > 1 ? `-${published + count - 1}` : ''}${reach === 'loopback' ? ' on loopback' : ''}`,
+        ]
+      : [],
+  );
+  return [...new Set(lines)];
 }

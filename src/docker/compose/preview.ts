@@ -4,10 +4,16 @@ import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { CheckedKey } from '../../app/compose/keys.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
-import { hostSitePortsOf, ROUTES_KEY, routeTextsOf } from '../../app/definition/service-routes.ts';
+import {
+  generatedRoutesOf,
+  hostSitePortsOf,
+  ROUTES_KEY,
+  writtenRoutesOf,
+} from '../../app/definition/service-routes.ts';
 import { joinClusterNetwork, joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
+import { mentionedPortsIn } from '../../render/haproxy/confinement.ts';
 import { PREVIEW_NOTES, type PreviewNotes } from '../preview/model.ts';
 import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
 import { withOneInternalNetwork } from '../preview/offline.ts';
@@ -180,15 +186,13 @@ function writtenPaths({ services, volumes }: ProjectModel): string[] {
 function openPorts(model: ProjectModel): PreviewNotes['ports'] {
   return Object.entries(model.services).flatMap(([service, { ports }]) => {
     const published = (ports ?? []).filter(({ host_ip: address }) => !/^(127\.|::1$)/.test(address ?? ''));
-    const binds = routeTextsOf(model, service, 'HAPROXY')
-      .join('\n')
-      .matchAll(/:(\d+(?:-\d+)?)(?![\w.:])/g);
     const ranges = [
       ...published.map((port) => `${port.published}`),
       ...hostSitePortsOf(model, service).map(String),
-      ...[...binds].map(([, range]) => range),
+      ...(generatedRoutesOf(model)[service]?.ports ?? []).map((port) => `${port.published}`),
+      ...mentionedPortsIn(writtenRoutesOf(model, service, 'HAPROXY') ?? ''),
     ];
-    return ranges.flatMap((range = '') => {
+    return ranges.flatMap((range) => {
       const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
       return from === undefined ? [] : [{ service, from: Number(from), to: Number(to) }];
     });

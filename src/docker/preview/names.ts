@@ -1,6 +1,7 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { writtenRoutesOf } from '../../app/definition/service-routes.ts';
+import { mapUpstreamAddresses, upstreamWordsIn } from '../../render/caddyfile/transform.ts';
 
 export const isClusterNetwork = ({ networks }: ProjectModel, key: string): boolean =>
   (networks?.[key]?.name ?? key) === CLUSTER_NETWORK;
@@ -17,10 +18,6 @@ export function hostReplacer(hosts: Readonly<Record<string, string>>): (text: st
   return (text) => text.replace(pattern, (host) => replacements.get(host.toLowerCase()) ?? host);
 }
 
-/** A line of a CADDYFILE that lists upstreams, in the syntax of Caddy 1 or 2. */
-const UPSTREAM_LINE =
-  /^([ \t]*(?:reverse_proxy|php_fastcgi|forward_auth|to|proxy|fastcgi|upstream)[ \t])(.*)$/gm;
-
 /**
  * Removes the names by which Caddy may reach the live app. Caddy is on the preview's network too,
  * so it would otherwise send live requests to the preview. Upstreams in the preview's own CADDYFILE
@@ -32,11 +29,7 @@ export function withoutLiveNames(model: ProjectModel): {
   names: Record<string, string>;
 } {
   const services = Object.entries(model.services);
-  const upstreams = services.flatMap(([, { environment }]) =>
-    [...(environment?.CADDYFILE ?? '').matchAll(UPSTREAM_LINE)].flatMap(([, , list = '']) =>
-      list.split(/[\s:/]+/),
-    ),
-  );
+  const upstreams = services.flatMap(([, { environment }]) => upstreamWordsIn(environment?.CADDYFILE ?? ''));
   const names: Record<string, string> = {};
   const stripped = services.map(([name, declared]) => {
     const service = structuredClone(declared);
@@ -56,11 +49,7 @@ export function withoutLiveNames(model: ProjectModel): {
   const toServices = hostReplacer(names);
   for (const [name, { environment }] of stripped) {
     if (!environment?.CADDYFILE || writtenRoutesOf(model, name, 'CADDYFILE') === undefined) continue;
-    environment.CADDYFILE = environment.CADDYFILE.replace(
-      UPSTREAM_LINE,
-      (_, directive: string, list: string) =>
-        directive + list.replace(/(?<!\S)[^\s/@]\S*/g, (address) => toServices(address)),
-    );
+    environment.CADDYFILE = mapUpstreamAddresses(environment.CADDYFILE, toServices);
   }
   return { model: { ...model, services: Object.fromEntries(stripped) }, names };
 }

@@ -1,4 +1,4 @@
-import type { Upstream } from '../../app/definition/sites.ts';
+import type { Upstream } from '../../app/entrances/upstreams.ts';
 import type { Hold } from '../../app/hold.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
 import type { StepResults } from '../results.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { upstreamSchema } from '../../app/definition/sites.ts';
+import { upstreamSchema } from '../../app/entrances/upstreams.ts';
 import { defineCoordinatorStep } from './kind.ts';
 
 /**

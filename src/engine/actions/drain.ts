@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
-import { upstreamName } from '../../app/replace-upstreams.ts';
+import { upstreamName } from '../../app/upstream-name.ts';
 import { countConnectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
-import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
+import { type Upstream, upstreamSchema } from '../../app/entrances/upstreams.ts';
 import { readReleaseModel } from '../../docker/compose/release-settings.ts';
 import { hasExited, writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';

@@ -8,7 +8,6 @@ import {
   noLongerAllowedWarning,
   type ReleaseSource,
 } from '../../app/definition/describe.ts';
-import { foreignUpstreams } from '../../app/definition/preview-upstreams.ts';
 import { mountedPaths } from '../../app/outside-resources.ts';
 import type { Release } from '../../app/release.ts';
 import { referencedHostPaths } from '../../app/tenant/policy.ts';
@@ -35,6 +34,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { exists } from '../../lib/release-dirs.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
+import { foreignTargetsIn } from '../../render/caddyfile/confinement.ts';
 import { defineNodeStep, releaseLocationFields } from './kind.ts';
 
 interface InspectDeps {
@@ -231,7 +231,10 @@ export async function checkPreview(options: {
     ...notes.refusals,
     ...links.map((path) => `.${path.slice(releaseDir.length)} is a symbolic link out of the repository`),
     ...(preview.offline ? [] : liveEndpoints(model, notes, nodes)),
-    ...foreignUpstreams(release),
+    // Caddy reaches every app on the node, so the preview's site would serve, and write to, these targets.
+    ...foreignTargetsIn(release.caddyfile, Object.values(release.containers)).map(
+      (target) => `CADDYFILE sends requests to ${target}, outside the preview`,
+    ),
     ...(await scriptsUsing(releaseDir, notes.liveNames)),
   ];
   if (refusals.length === 0) return notes.warnings;

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { hasUpstreamName, upstreamName } from '../../app/replace-upstreams.ts';
+import { hasUpstreamName, upstreamName } from '../../app/upstream-name.ts';
 import type { ContainerReplacements } from '../../cluster/view.ts';
 import { countConnectionsTo, readNodeConnections } from '../../docker/connections.ts';
 import type { Container, Engine } from '../../docker/engine.ts';

@@ -19,8 +19,7 @@ import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/conflicts.ts';
-import { readHaproxy } from '../../render/haproxy/definition.ts';
+import { appClaimant, findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/conflicts.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import { isUnderWildcard, isWildcardHost } from '../../render/wildcards.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -155,12 +154,7 @@ function describeNameConflicts(
  * @throws CoveyError `invalid` if its HAPROXY or domains are unreadable
  */
 export function proxyClaimsOf({ name, record }: NamedRecord): ProxyClaimant {
-  return {
-    name,
-    hosts: hostsOfDomains(name, record.domains),
-    urls: siteUrls(record),
-    haproxy: readHaproxy(record.haproxy),
-  };
+  return appClaimant(name, { domains: record.domains, urls: siteUrls(record), haproxy: record.haproxy });
 }
 
 /**

@@ -1,5 +1,5 @@
 import { additionalNodes } from '../../app/definition/balanced.ts';
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { isBalancingSuspended, onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -10,14 +10,7 @@ import { addConversionCutover } from './conversion.ts';
 import type { DeployBase, DeployInput, RollingUpdateInput } from './deploy-input.ts';
 import { addFullReplacement, addMasterHold, addMasterStop } from './full-replacement.ts';
 import type { NodeRoles } from './node-roles.ts';
-import {
-  addAdmit,
-  addCertificates,
-  addCleanupOn,
-  addFetch,
-  addImages,
-  containerNamesOf,
-} from './release-steps.ts';
+import { addAdmit, addCertificates, addCleanupOn, addFetch, addImages } from './release-steps.ts';
 
 /**
  * Checks that all quorum members are reachable. With one missing, no other may be stopped.
@@ -93,8 +86,7 @@ function addNodeUpdates(
   const { identity, releaseDir, record, release, additionalSurveys } = input;
   const { project } = identity;
   const services = servicesOf(record);
-  const ct = containerNamesOf(record, services);
-  const sites = upstreamsOf({ caddyfile: record.caddyfile, ct });
+  const sites = upstreamsOf(record, services);
   const only = onlyRunningField(record, services);
   const starting = runningServicesOf(record, services);
   const title =

@@ -1,7 +1,7 @@
 import { conversionTitleOf, describeMismatch } from '../../app/databases/changes.ts';
 import type { CommonVolumes } from '../../app/definition/common-volumes.ts';
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { projectOf } from '../../app/identity.ts';
 import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import { onlyRunningField } from '../../app/stopped.ts';

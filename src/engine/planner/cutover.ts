@@ -1,10 +1,12 @@
-import { hasOwnPorts, proxiesDirectly, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
+import { proxiesDirectly, usesClientAuth } from '../../app/entrances/record-traits.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { MAX_EXTRA_HOLD_S } from '../../app/hold.ts';
 import { appModelOf } from '../../app/model.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { hasOwnPorts } from '../../render/haproxy/sections.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder, Step } from '../plan.ts';
 import type { DeployBase } from './deploy-input.ts';
@@ -51,7 +53,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     ...onlyRunningField(old),
     ...(appModelOf(old).managesTraffic && { hasSettings: true }),
     ...(old.volumes.length > 0 && { flush: true }),
-    ...(!old.protection?.length && !old.trial && proxiesDirectly(old.caddyfile) && { direct: true }),
+    ...(!old.protection?.length && !old.trial && proxiesDirectly(old) && { direct: true }),
   });
 }
 
@@ -115,7 +117,7 @@ export function clientCertificateWarnings(
 ): Problem[] {
   const isSame = old.master === next.master && old.caddyfile === next.caddyfile;
   if (isSame || !steps.some(({ action }) => action.kind === 'hold')) return [];
-  if (![old, next].some(({ caddyfile }) => usesClientAuth(caddyfile))) return [];
+  if (![old, next].some(usesClientAuth)) return [];
   const clients =
     old.master === next.master
       ? 'that connects while the app is stopped'

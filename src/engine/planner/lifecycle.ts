@@ -1,6 +1,6 @@
 import { additionalNodes, balancedServicesOn, isFullyBalanced } from '../../app/definition/balanced.ts';
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { isAppStopped, isBalancingSuspended, staysStoppedWarnings } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';

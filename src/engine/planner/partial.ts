@@ -1,5 +1,5 @@
 import type { ComparedService, ServiceChange } from '../../app/changes/service-change.ts';
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { isServiceStopped } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';

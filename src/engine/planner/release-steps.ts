@@ -1,6 +1,6 @@
 import { externalVolumes, referencedVolumes } from '../../app/claims.ts';
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
-import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { projectOf } from '../../app/identity.ts';
 import { clearScopeOf } from '../../app/plain-project.ts';
 import { automaticFailoverOf } from '../../app/protection-goal.ts';
@@ -8,6 +8,7 @@ import type { AppRecord } from '../../app/record.ts';
 import { pastReleaseDirectories, releaseImageIds, retainedReleases } from '../../app/releases.ts';
 import { type AppSettings, isSameSettings, releaseSettingsOf } from '../../app/settings/settings.ts';
 import { isAppStopped, onlyRunningField, stoppedServicesOf } from '../../app/stopped.ts';
+import { validSiteHosts } from '../../render/haproxy/domains.ts';
 import { wildcardFor } from '../../render/wildcards.ts';
 import type { KnownServiceImages } from '../actions/health.ts';
 import type { NodeSurvey } from '../actions/survey.ts';

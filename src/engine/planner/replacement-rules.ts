@@ -2,11 +2,10 @@
 // shown to the user, as a clause after "because".
 
 import type { ComparedService } from '../../app/changes/service-change.ts';
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { hasWrittenHaproxy } from '../../app/entrances/record-routes.ts';
+import { canReplaceUpstreams, upstreamsOf } from '../../app/entrances/upstreams.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { StartFirstSwap } from '../../app/release.ts';
-import { canReplaceUpstreams } from '../../app/replace-upstreams.ts';
-import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
 import { isAppStopped, isServiceStopped } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
@@ -117,10 +116,8 @@ function findServiceObstacle(
   if (servers.some(({ service }) => survey.linked?.services.includes(service))) return LINKED;
   const caching = kept.filter(({ cachesAddresses }) => cachesAddresses);
   if (caching.length > 0) return `${namesOf(caching).join(', ')} would keep the address of the old container`;
-  const entries = [record, existing?.record].flatMap((each) => Object.keys(each?.haproxy ?? {}));
-  if (proxiedPortsIn(entries).length < entries.length) return HAPROXY;
-  const ct = containerNamesOf(record, namesOf(servers));
-  const canReroute = record.caddyfile === '' || canReplaceUpstreams({ caddyfile: record.caddyfile, ct });
+  if ([record, existing?.record ?? record].some(hasWrittenHaproxy)) return HAPROXY;
+  const canReroute = canReplaceUpstreams(record, namesOf(servers));
   return canReroute ? undefined : NO_PLAIN_HTTP;
 }
 
@@ -148,8 +145,7 @@ function findReleaseObstacle(
   if (blocking.length > 0) return `${blocking.join(', ')} is not running or must be recreated`;
   if (replaced.length === 0 || !isReplaceable(replaced, old))
     return 'the running containers cannot be replaced side by side';
-  const ct = containerNamesOf(record, services);
-  return canReplaceUpstreams({ caddyfile: record.caddyfile, ct }) ? undefined : NO_PLAIN_HTTP;
+  return canReplaceUpstreams(record, services) ? undefined : NO_PLAIN_HTTP;
 }
 
 /** Returns what else the operation does that requires a stop, although the release would not. */

@@ -1,9 +1,9 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
-import { validSiteHosts } from '../../app/definition/sites.ts';
 import { projectOf } from '../../app/identity.ts';
 import { type AppRecord, deployDirectory, type NamedRecord } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { releaseSettingsOf } from '../../app/settings/settings.ts';
+import { validSiteHosts } from '../../render/haproxy/domains.ts';
 import { createPlanBuilder, type Step } from '../plan.ts';
 import { imageTransferTitle, pinningFieldsOf } from './release-steps.ts';
 import { MAX_SEND_ROUNDS } from './rounds.ts';

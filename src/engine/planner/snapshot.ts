@@ -1,5 +1,5 @@
 import type { AppBackupSettings } from '../../app/definition/backup.ts';
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { deployDirectory, deploymentOf } from '../../app/record.ts';
 import { assertNotImporting, isAppStopped, isServiceStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';

@@ -1,4 +1,4 @@
-import { upstreamsOf } from '../../app/definition/sites.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import type { DeployBase } from './deploy-input.ts';

@@ -1,5 +1,4 @@
 import { balancedServicesOn } from '../../app/definition/balanced.ts';
-import { validSiteHosts } from '../../app/definition/sites.ts';
 import { areRelayed } from '../../app/shared-hosts.ts';
 import { createNodeQuery, sharedHostsIn } from '../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
@@ -7,6 +6,7 @@ import type { ClusterView } from '../../cluster/view.ts';
 import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { previewWildcardsOf } from '../../proxy/certificates/preview-wildcards.ts';
 import { withNextSites } from '../../proxy/cutover/next-sites.ts';
+import { validSiteHosts } from '../../render/haproxy/domains.ts';
 import type { JobKind } from '../job.ts';
 import { type CERTIFICATE_COPY_TIMES_MS, createCertificateCopySchedule } from './copy-schedule.ts';
 

@@ -1,4 +1,3 @@
-import { validSiteHosts } from '../../app/definition/sites.ts';
 import { createNodeQuery } from '../../cluster/app-queries.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
@@ -11,6 +10,7 @@ import type { Watched } from '../../lib/watched.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { NodeProxies } from '../../proxy/node-proxies.ts';
 import type { OutageCertificates } from '../../proxy/outage-page.ts';
+import { validSiteHosts } from '../../render/haproxy/domains.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import type { JobKind } from '../job.ts';
 import { type CertificateCopyDeps, certificateCopyJobs } from './certificate-copy-jobs.ts';

@@ -1,9 +1,9 @@
-import { validSiteHosts } from '../../app/definition/sites.ts';
 import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
 import { managedNameOf } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import { issuerNameOf, parseLeafCertificate } from '../../proxy/certificates/x509.ts';
+import { validSiteHosts } from '../../render/haproxy/domains.ts';
 
 /**
  * Returns a function that lists the certificates that this node's Caddy stores for an app's sites.

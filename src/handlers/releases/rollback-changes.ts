@@ -1,5 +1,5 @@
+import { forwardedPortsOf } from '../../app/entrances/record-routes.ts';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
-import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
 import { gitSourceOf } from '../../app/settings/settings.ts';
 import type { SettingChange } from '../../generated/covey/v1/SettingChange.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -42,7 +42,7 @@ function restoredValuesOf(record: AppRecord): Record<string, SettingValues> {
   const { variable: _, domain = [], ...values } = appSettingValuesOf(settings);
   const { repo, branch } = gitSourceOf(record);
   const chosenHosts = settings?.domains.map(({ host }) => host) ?? [];
-  const ports = proxiedPortsIn(Object.keys(record.haproxy));
+  const ports = forwardedPortsOf(record);
   const others = {
     ...Object.fromEntries(Object.entries(settings ?? {}).filter(([key]) => !LISTED_KEYS.includes(key))),
     'x-covey.backup': backup,

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, isIP } from 'node:net';
+import { createServer } from 'node:net';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import {
@@ -9,11 +9,8 @@ import {
   defineChecks,
   errorFinding,
 } from '../../lib/check.ts';
-import { unlessInvalid } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
-import { specificHosts } from '../../render/haproxy/binds.ts';
-import { readHaproxy } from '../../render/haproxy/definition.ts';
-import { frontendBinds, type HaproxyDefinition } from '../../render/haproxy/sections.ts';
+import { boundAddressesIn } from '../../render/haproxy/checks.ts';
 
 const HINT =
   'Restore the address (`ip address` lists those of the node), ' +
@@ -28,9 +25,8 @@ export function bindAddressChecks(view: () => ClusterView | undefined): Check[] 
   return defineChecks(HINT, {
     'app addresses': async () => {
       const findings: AppFinding[] = [];
-      for (const [name, definition] of definitionsIn(view())) {
-        const binds = Object.values(definition).flatMap(({ frontend = {} }) => frontendBinds(frontend));
-        for (const address of new Set(binds.flatMap(specificHosts).filter((host) => isIP(host) !== 0))) {
+      for (const [name, addresses] of boundAddressesOf(view())) {
+        for (const address of addresses) {
           if (await isAssignedAddress(address)) continue;
           const finding = errorFinding(
             `${name} is unreachable at ${address}: this node has no such address`,
@@ -44,17 +40,11 @@ export function bindAddressChecks(view: () => ClusterView | undefined): Check[] 
   });
 }
 
-function* definitionsIn(
-  view: ClusterView | undefined,
-): Iterable<[name: string, definition: HaproxyDefinition]> {
+function* boundAddressesOf(view: ClusterView | undefined): Iterable<[name: string, addresses: string[]]> {
   if (view === undefined) return;
-  for (const { name, record } of recordedAppsIn(view)) {
-    // Status already reports an unreadable definition as a quarantine.
-    const definition = unlessInvalid(() => readHaproxy(record.haproxy));
-    if (definition) yield [name, definition];
-  }
+  for (const { name, record } of recordedAppsIn(view)) yield [name, boundAddressesIn(record.haproxy, 'app')];
   for (const each of view.swarm ?? [])
-    if ('value' in each) yield [`${SWARM_PREFIX}${each.key}`, each.value.haproxy ?? {}];
+    if ('value' in each) yield [`${SWARM_PREFIX}${each.key}`, boundAddressesIn(each.value.haproxy, 'swarm')];
 }
 
 /**

@@ -1,3 +1,4 @@
+import { tlsSitesOf } from '../../app/entrances/record-traits.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { serviceCheckUrls } from '../../consul/registration.ts';
@@ -33,7 +34,7 @@ export function appServingUrl(view: Pick<ClusterView, 'apps'>, target: URL): str
 
 const declaredUrlsOf = memoizeByObject((record: AppRecord): { custom: URL[]; standard: URL[] } => {
   // Each TLS handshake could make Caddy order a certificate for a host that is not in use yet.
-  const isOnDemand = /\bon_demand\b/.test(record.caddyfile);
+  const isOnDemand = tlsSitesOf(record).some((site) => site.isOnDemand);
   const addresses = siteUrls(record).filter(
     (url) => !url.includes('*') && !(isOnDemand && url.startsWith('https:')),
   );

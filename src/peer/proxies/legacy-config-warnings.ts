@@ -4,7 +4,7 @@ import type { ClusterView } from '../../cluster/view.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { yieldToEventLoop } from '../../lib/sleep.ts';
 import { caddyfileViolations } from '../../render/caddyfile/problems.ts';
-import { haproxyViolations, readHaproxy } from '../../render/haproxy/definition.ts';
+import { storedHaproxyViolations } from '../../render/haproxy/checks.ts';
 
 /**
  * Returns a function that logs the lines in the CADDYFILE and HAPROXY of this master's apps that a
@@ -26,7 +26,7 @@ export function createLegacyConfigWarner(
       if (signal.aborted) return;
       for (const violation of [
         ...caddyfileViolations(record.caddyfile, nodes),
-        ...haproxyViolationsOf(record),
+        ...storedHaproxyViolations(record.haproxy),
       ])
         logger.warn(
           { app },
@@ -34,12 +34,4 @@ export function createLegacyConfigWarner(
         );
     }
   };
-}
-
-function haproxyViolationsOf({ haproxy }: AppRecord): string[] {
-  try {
-    return haproxyViolations(readHaproxy(haproxy));
-  } catch {
-    return []; // The app's quarantine already reports an unreadable definition.
-  }
 }

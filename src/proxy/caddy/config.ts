@@ -79,7 +79,7 @@ function completeProxy({ transport: declared = { protocol: 'http' }, ...proxy }:
   return limitsRetries ? withSafeRetry(explicit) : explicit;
 }
 
-/** An `lb_retry_match` that matches no request (`app/replace-upstreams.ts`). */
+/** An `lb_retry_match` that matches no request (`render/caddyfile/transform.ts`). */
 const MATCH_NO_REQUEST = [{ not: [{ path: ['*'] }] }];
 
 /**

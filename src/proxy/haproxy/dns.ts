@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { isIPv4 } from 'node:net';
 import { type DecodedPacket, decode, encode, RECURSION_DESIRED, type StringAnswer } from 'dns-packet';
-import { upstreamName } from '../../app/replace-upstreams.ts';
+import { upstreamName } from '../../app/upstream-name.ts';
 import type { ClusterView } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';

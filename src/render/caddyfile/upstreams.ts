@@ -11,20 +11,24 @@ export interface CaddyUpstream {
   readonly protocol: 'http' | 'https' | 'h2c' | 'other';
   /** The name that Caddy uses in its TLS handshake, if it is fixed. */
   readonly serverName?: string;
+  /** True if it gets a request only after certain responses of another upstream. */
+  readonly isFallback?: boolean;
 }
 
-/** Returns the proxy directives at any depth, including those that handle another one's response. */
-export const proxiesIn = (directives: readonly Directive[]): Directive[] =>
-  directives.flatMap((item) => [
-    ...(PROXY_DIRECTIVES.includes(item.name.text) ? [item] : []),
-    ...proxiesIn(item.block ?? []),
-  ]);
+/** Returns the upstreams of each proxy directive, at any depth. */
+export function proxiesIn(directives: readonly Directive[], isFallback = false): CaddyUpstream[][] {
+  return directives.flatMap((item) => {
+    if (!PROXY_DIRECTIVES.includes(item.name.text)) return proxiesIn(item.block ?? [], isFallback);
+    const upstreams = upstreamsOfProxy(item).map((each) => (isFallback ? { ...each, isFallback } : each));
+    return [upstreams, ...proxiesIn(item.block ?? [], true)];
+  });
+}
 
 /**
  * Returns the upstreams of a proxy directive. Matchers, placeholders and sockets are skipped,
  * because they do not name a container.
  */
-export function upstreamsOfProxy(proxy: Directive): CaddyUpstream[] {
+function upstreamsOfProxy(proxy: Directive): CaddyUpstream[] {
   const to = (proxy.block ?? []).filter((line) => line.name.text === 'to').flatMap(argTexts);
   return [...argTexts(proxy), ...to].flatMap((text) => {
     const [, scheme = 'http', host, first] =

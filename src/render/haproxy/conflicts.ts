@@ -1,4 +1,5 @@
-import { compareCodeUnits } from './domains.ts';
+import { readHaproxy } from './definition.ts';
+import { compareCodeUnits, hostsOfDomains } from './domains.ts';
 import { parseBindPorts } from './line.ts';
 import {
   backendName,
@@ -21,6 +22,14 @@ export interface ProxyClaimant {
   readonly hosts?: readonly string[];
   readonly haproxy?: HaproxyDefinition;
   readonly swarm?: boolean;
+}
+
+/** @throws CoveyError `invalid` if the app's domains or its stored HAPROXY are unreadable */
+export function appClaimant(
+  name: string,
+  { domains, urls, haproxy }: { domains: readonly string[]; urls: readonly string[]; haproxy: unknown },
+): ProxyClaimant {
+  return { name, hosts: hostsOfDomains(name, domains), urls, haproxy: readHaproxy(haproxy) };
 }
 
 export interface ProxyConflict {

@@ -18,18 +18,24 @@ const TESTS_CLIENT = /(?:^\s*acl\s+\S+\s+|\{\s*)(?:src[\s,]|http_auth)/;
 
 /** Describes the ports on which a definition accepts clients. A `peer_port` is among them if a `bind` has it. */
 export function describeHaproxy(definition: HaproxyDefinition): HaproxyListener[] {
-  return Object.entries(definition).flatMap(([name, entry]) =>
-    bindsOf(entry).flatMap(({ verifiesClients, ...bind }) => {
-      // As in `portScopeOf`, a backend whose `peer_port` is the port serves it alone.
-      const own = entry.backends.filter(({ peer_port: port }) => port === bind.first && port === bind.last);
-      return (own.length > 0 ? own : entry.backends).map((backend) => {
+  return Object.entries(definition).flatMap(([name, entry]) => {
+    const binds = bindsOf(entry);
+    const isOwn = (backend: HaproxyBackend, { first, last }: { first: number; last: number }) =>
+      backend.peer_port === first && first === last;
+    return binds.flatMap(({ verifiesClients, ...bind }) => {
+      // A frontend with several ports usually has a backend for each, with that `peer_port`. Any other
+      // backend may serve every port.
+      const hasOwn = entry.backends.some((backend) => isOwn(backend, bind));
+      const serves = (backend: HaproxyBackend) =>
+        !hasOwn || isOwn(backend, bind) || !binds.some((other) => isOwn(backend, other));
+      return entry.backends.filter(serves).map((backend) => {
         const { use_backend_option: condition = '', options = [] } = backend;
         const lines = [...(entry.frontend?.options ?? []), condition, ...options];
         const isRestricted = verifiesClients || lines.some((line) => TESTS_CLIENT.test(line));
         return { entry: name, ...bind, backend, isRestricted };
       });
-    }),
-  );
+    });
+  });
 }
 
 function bindsOf({ frontend }: HaproxyEntry) {

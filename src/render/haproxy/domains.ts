@@ -139,3 +139,12 @@ export function compareCodeUnits(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 }
+
+/** Returns the hosts of an app's sites, or an empty list if one of them is invalid. */
+export function validSiteHosts(name: string, { domains }: { domains: string[] }): string[] {
+  try {
+    return hostsOfDomains(name, domains);
+  } catch {
+    return []; // rendering the routes reports the error
+  }
+}

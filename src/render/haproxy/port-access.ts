@@ -15,6 +15,7 @@ import {
   type HaproxyBackend,
   type HaproxyDefinition,
   type HaproxyEntry,
+  type HaproxyFrontend,
 } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 
@@ -39,7 +40,11 @@ export interface PortAccessContext {
 type PortRange = readonly [first: number, last: number];
 
 /** Returns the ports on which an entry's own frontend listens. */
-export const boundPortRanges = ({ frontend }: HaproxyEntry): PortRange[] =>
+export const boundPortRanges = ({
+  frontend,
+}: {
+  frontend?: Partial<HaproxyFrontend> | undefined;
+}): PortRange[] =>
   frontendBinds(frontend ?? {}).flatMap((bind) => {
     const ranges = parseBindPorts(bind);
     return typeof ranges === 'string' ? [] : ranges;

@@ -54,6 +54,11 @@ export function isBuiltInFrontend(key: string): key is 'http-in' | 'https-in' {
   return key === 'http-in' || key === 'https-in';
 }
 
+/** Whether an app's HAPROXY opens ports of its own, besides rules for the ports of sites. */
+export function hasOwnPorts(haproxy: Readonly<Record<string, unknown>>): boolean {
+  return Object.keys(haproxy).some((key) => !isBuiltInFrontend(key));
+}
+
 /** Returns the arguments of all `bind` lines of a frontend, including those in its options. */
 export function frontendBinds({ bind = [], options = [] }: Partial<HaproxyFrontend>): string[] {
   return [...bind, ...options.flatMap((option) => /^\s*bind\s+(.*)$/.exec(option)?.[1] ?? [])];

@@ -108,7 +108,7 @@ containers:
 sites:
   http://shop.example.com
 app ports:
-  git-ssh  *:2222
+  git-ssh  2222
 volumes:
   PROJECT_cache  not replicated (driver local)
   PROJECT_data  replicated every 5 min, snapshots every 90 s, retention 1h:1d

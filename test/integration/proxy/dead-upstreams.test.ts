@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { withReplacedUpstreams } from '../../../src/app/replace-upstreams.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
+import { withReplacedUpstreams } from '../../../src/render/caddyfile/transform.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { get } from './http-client.ts';
 import { type Node, startNode } from './support.ts';

@@ -1,5 +1,7 @@
+import { isWildcardHost } from '../../../render/wildcards.ts';
 import { type ProjectModel, type ProjectService, serviceLabelsOf } from '../../compose/model.ts';
 import type { ServiceRoutes } from '../../definition/service-routes.ts';
+import { distinctRoutes, type SiteRoute } from '../../entrances/routes.ts';
 import { domainAddress } from '../domain.ts';
 import type { RouteEffect } from './labels/route.ts';
 import { type ProjectLabels, type SiteBranch, siteRulesOf } from './labels/site-rules.ts';
@@ -44,16 +46,30 @@ function describeSite(model: ProjectModel, site: ResolvedSite, branches: readonl
   const paths = branches.filter(isRestricted).map(({ path }) => path.replace(/\/$/, ''));
   const restricted = paths.includes('') ? [''] : [...new Set(paths)];
   const all = branches.at(-1)?.path === '' ? branches : [...branches, { path: '', effects: [] }];
-  const ports = all.flatMap((branch) => (schemeOf(branch) ? [site.port] : upstreamPortsOf(model, site)));
-  return [...new Set(ports)].map((port) => ({ host: site.host, path: site.path, port, restricted }));
+  const upstreams = all.flatMap((branch) => upstreamsOfBranch(model, site, schemeOf(branch)));
+  return distinctRoutes(upstreams).map((each) => ({ host: site.host, path: site.path, ...each, restricted }));
 }
 
-/** Returns the container ports to which `proxyLines` sends requests. */
-function upstreamPortsOf(model: ProjectModel, { via, port }: ResolvedSite): number[] {
+/** A container port of a generated site. */
+type SiteUpstream = Pick<SiteRoute, 'port' | 'protocol' | 'server_name' | 'is_fallback'>;
+
+/**
+ * Returns the upstream of a site's requests, followed by its fallback if it has one.
+ * @param scheme the one that a proxy label requires
+ */
+function upstreamsOfBranch(
+  model: ProjectModel,
+  { host, via, port }: ResolvedSite,
+  scheme?: 'https' | 'h2c',
+): [SiteUpstream, ...SiteUpstream[]] {
   const service = model.services[via] ?? {};
+  const tls = { protocol: 'https', ...(!isWildcardHost(host) && { server_name: host }) } as const;
+  if (scheme === 'h2c') return [{ port, protocol: scheme }];
+  if (scheme === 'https' || expectsTls(service, port)) return [{ port, ...tls }];
   const twin = tlsTwinOf(service, port);
-  if (twin === undefined) return [port];
-  return isTraefikWithTls(model, service) ? [twin] : [port, twin];
+  if (twin === undefined) return [{ port }];
+  if (isTraefikWithTls(model, service)) return [{ port: twin, ...tls }];
+  return [{ port }, { port: twin, ...tls, is_fallback: true }];
 }
 
 const block = (head: string, lines: readonly string[]): string[] => [
@@ -66,14 +82,7 @@ const block = (head: string, lines: readonly string[]): string[] => [
 function labelledLines(model: ProjectModel, site: ResolvedSite, branches: readonly SiteBranch[]): string[] {
   const lines = branches.flatMap((branch, index) => {
     const { path, effects } = branch;
-    const scheme = schemeOf(branch);
-    const proxy =
-      scheme === 'https'
-        ? tlsProxy(site.host, site.port)
-        : scheme === 'h2c'
-          ? [`reverse_proxy h2c://${CONTAINER}:${site.port}`]
-          : proxyLines(model, site);
-    const body = [...effects.flatMap(effectLines), ...proxy];
+    const body = [...effects.flatMap(effectLines), ...proxyLines(model, site, schemeOf(branch))];
     if (path === '') return block('route', body);
     // An app may ignore the case of paths. That must neither avoid a restriction nor extend an exception.
     const flags = isRestricted(branch) ? '(?i)' : '';
@@ -109,18 +118,17 @@ function effectLines(effect: RouteEffect, index: number): string[] {
   }
 }
 
-function proxyLines(model: ProjectModel, site: ResolvedSite): string[] {
-  const service = model.services[site.via] ?? {};
-  if (expectsTls(service, site.port)) return tlsProxy(site.host, site.port);
-  const twin = tlsTwinOf(service, site.port);
-  if (twin === undefined) return [`reverse_proxy ${CONTAINER}:${site.port}`];
-  return isTraefikWithTls(model, service) ? tlsProxy(site.host, twin) : redirectAwareProxy(site, twin);
+function proxyLines(model: ProjectModel, site: ResolvedSite, scheme?: 'https' | 'h2c'): string[] {
+  const [{ port, protocol }, fallback] = upstreamsOfBranch(model, site, scheme);
+  if (fallback !== undefined) return redirectAwareProxy(site, fallback.port);
+  if (protocol === 'https') return tlsProxy(site.host, port);
+  return [`reverse_proxy ${protocol === 'h2c' ? 'h2c://' : ''}${CONTAINER}:${port}`];
 }
 
 /** The container selects its certificate and its site by the name that the client used. */
 function tlsProxy(host: string, port: number, matcher = ''): string[] {
   // A pooled connection for one host of a wildcard would be reused for another.
-  const naming = host.startsWith('*.')
+  const naming = isWildcardHost(host)
     ? ['tls_server_name {http.request.host}', 'keepalive off']
     : [`tls_server_name ${host}`];
   return block(`reverse_proxy ${matcher}https://${CONTAINER}:${port}`, [

@@ -3,6 +3,7 @@ import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel } from '../../compose/model.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
+import { siteHostsIn } from '../../entrances/text-routes.ts';
 import type { SettingsContext } from '../context.ts';
 import { domainAddress } from '../domain.ts';
 import { declaredSettings } from '../extension.ts';
@@ -29,7 +30,6 @@ import { type ResolvedSite, resolveSites } from './sites.ts';
 import { dropForbiddenTenantKeys } from './tenant-keys.ts';
 import { tlsTwinOf } from './web-ports.ts';
 import {
-  hostsOfCaddyfile,
   ignoredVariableWarnings,
   ownRouteVariables,
   unmarkedRouteVariables,
@@ -173,7 +173,7 @@ function describeWrittenRoutes(
     routes,
     upstreams,
     hasSite: caddyfiles.some(({ name }) => isMarked(name)),
-    hosts: caddyfiles.flatMap(({ caddyfile }) => hostsOfCaddyfile(caddyfile)),
+    hosts: caddyfiles.flatMap(({ caddyfile }) => siteHostsIn(caddyfile)),
     warnings: startedServices(model).flatMap(([name, service]) =>
       ignoredVariableWarnings(name, service, routes[name]?.ignored ?? []),
     ),

@@ -1,13 +1,8 @@
-import { unlessInvalid } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import { siteAddresses } from '../../../render/caddyfile/address.ts';
-import { readCaddyfile } from '../../../render/caddyfile/app.ts';
-import { argTexts, type Directive, withoutMatcher } from '../../../render/caddyfile/ast.ts';
-import { withoutSnippets } from '../../../render/caddyfile/snippets.ts';
 import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { ROUTE_VARIABLES, type RouteVariable } from '../../definition/service-routes.ts';
-import { upstreamsOf } from '../../definition/sites.ts';
+import { isStandaloneCaddyfile, siteHostsIn, upstreamHostsIn } from '../../entrances/text-routes.ts';
 import { isOnClusterNetwork } from './networks.ts';
 import { joinedText, startedServices } from './services.ts';
 
@@ -38,35 +33,11 @@ export function ownRouteVariables(
 ): RouteVariable[] {
   const isStandalone = () => {
     const text = service.environment?.CADDYFILE ?? '';
-    const hosts = hostsOfCaddyfile(text);
-    const sites = unlessInvalid(() => withoutSnippets(readCaddyfile(text)).sites) ?? [];
-    return (
-      hosts.length > 0 &&
-      hosts.every((host) => isPublicName(host) && !domains.includes(host)) &&
-      !sites.some(({ directives }) => directives.some(needsContainer))
-    );
+    return isStandaloneCaddyfile(text) && !siteHostsIn(text).some((host) => domains.includes(host));
   };
   return unmarkedRouteVariables(model, service).filter(
     (variable) => variable !== 'CADDYFILE' || isReadByService(service, variable) || !isStandalone(),
   );
-}
-
-/** Returns no hosts for an invalid text. If it is covey's, the validation of the release reports it. */
-export const hostsOfCaddyfile = (text: string): string[] =>
-  unlessInvalid(() => siteAddresses(readCaddyfile(text)).map(({ host }) => host)) ?? [];
-
-const isPublicName = (host: string): boolean =>
-  /\.[a-z][a-z\d-]*$/i.test(host) && !/\.(localhost|internal)$/.test(host);
-
-/** Whether a directive reads files, or connects to anything but a host with a public name. */
-function needsContainer(item: Directive): boolean {
-  const { name, block = [] } = item;
-  if (/^(root|file_server|try_files|templates|php_fastcgi|php_server|dynamic)$/.test(name.text)) return true;
-  const isProxy = name.text === 'reverse_proxy' || name.text === 'forward_auth';
-  const upstreams =
-    name.text === 'to' ? argTexts(item) : isProxy ? withoutMatcher(item).map(({ text }) => text) : [];
-  const isExternal = (upstream: string) => isPublicName(upstream.replace(/^\w+:\/\/|(:\d+)?\/?$/g, ''));
-  return !upstreams.every(isExternal) || block.some(needsContainer);
 }
 
 /** Warns about the variables that covey leaves to a service that may not read them. */
@@ -94,8 +65,10 @@ export function writtenUpstreamServices(
 ): string[] {
   const text = caddyfile.replace(/\$+CONTAINER\b/g, name);
   const names = startedServices(model).map(([each]) => each);
-  return names.filter((each) => {
-    const ct = { service: each, alias: aliases.get(each) ?? each };
-    return (each === name && text !== caddyfile) || upstreamsOf({ caddyfile: text, ct }).length > 0;
-  });
+  const upstreams = upstreamHostsIn(text, [...names, ...aliases.values()]);
+  return names.filter(
+    (each) =>
+      (each === name && text !== caddyfile) ||
+      upstreams.some((host) => [each, aliases.get(each)].includes(host)),
+  );
 }

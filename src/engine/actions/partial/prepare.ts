@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK, tenantNetworkOf } from '../../../access/people.ts';
-import { hasUpstreamName } from '../../../app/replace-upstreams.ts';
+import { hasUpstreamName } from '../../../app/upstream-name.ts';
 import { inheritFixedAddresses, linksForProxyNetwork } from '../../../docker/addresses/fixed-addresses.ts';
 import { removeOutdatedNetworks } from '../../../docker/addresses/outdated-networks.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';

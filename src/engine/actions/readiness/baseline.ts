@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CLUSTER_NETWORK, proxyNetworkOf } from '../../../access/people.ts';
-import { type Upstream, upstreamSchema } from '../../../app/definition/sites.ts';
+import { type Upstream, upstreamSchema } from '../../../app/entrances/upstreams.ts';
 import { isDatabasePort } from '../../../app/settings/routes/known-images.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import { timeoutSignal } from '../../../lib/timeout.ts';

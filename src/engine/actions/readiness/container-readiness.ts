@@ -1,4 +1,4 @@
-import type { Upstream } from '../../../app/definition/sites.ts';
+import type { Upstream } from '../../../app/entrances/upstreams.ts';
 import type { Container } from '../../../docker/engine.ts';
 import type { AppDelay } from '../../delays.ts';
 import { type Baseline, isServerError, probeAddressOf, sitesOf, upstreamKeyOf } from './baseline.ts';

@@ -1,5 +1,5 @@
 import { CLUSTER_NETWORK } from '../../../access/people.ts';
-import type { Upstream } from '../../../app/definition/sites.ts';
+import type { Upstream } from '../../../app/entrances/upstreams.ts';
 import { hasExited } from '../../../docker/containers.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
 import type { Problem } from '../../../lib/problem.ts';

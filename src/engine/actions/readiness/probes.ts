@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import type { Upstream } from '../../../app/definition/sites.ts';
+import type { Upstream } from '../../../app/entrances/upstreams.ts';
 import { hasCode } from '../../../lib/files.ts';
 import { asHttpConnection } from '../../../lib/http-connection.ts';
 

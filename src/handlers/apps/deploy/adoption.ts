@@ -1,8 +1,8 @@
+import { forwardedPortsOf } from '../../../app/entrances/record-routes.ts';
 import { userSettingsOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { parseServiceMount } from '../../../app/settings/data/mount-paths.ts';
-import { proxiedPortsIn } from '../../../app/settings/routes/ports.ts';
 import { type AppSettings, appSettingsSchema } from '../../../app/settings/settings.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { surveyNode } from '../../../engine/operations/survey.ts';
@@ -54,8 +54,8 @@ export async function settingsOfDeploy(
 /** Warns about each port that Docker has published on the master, and that an adoption gives to HAProxy. */
 export function forwardedPortWarnings({ old, record, release }: AdmittedDeploy): Problem[] {
   if (!old || userSettingsOf(old)) return [];
-  const before = proxiedPortsIn(Object.keys(old.haproxy));
-  const added = proxiedPortsIn(Object.keys(record.haproxy)).filter((port) => !before.includes(port));
+  const before = forwardedPortsOf(old);
+  const added = forwardedPortsOf(record).filter((port) => !before.includes(port));
   return (release.summary?.ports ?? []).flatMap(({ service, published, protocol, reach }) => {
     const first = Number.parseInt(published, 10);
     if (reach !== 'every-node' || !added.includes(first)) return [];
@@ -83,7 +83,7 @@ export function rollbackSettings(
   const later = releases.slice(releases.indexOf(target) + 1).map(({ record }) => record);
   const adoption = later.find((record) => record.settings) ?? current;
   const { paths, image_volumes: imageVolumes } = adoption.settings ?? current.settings;
-  const ports = proxiedPortsIn(Object.keys(current.haproxy));
+  const ports = forwardedPortsOf(current);
   return {
     settings: appSettingsSchema.parse({
       paths,

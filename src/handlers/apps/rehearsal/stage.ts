@@ -1,6 +1,6 @@
 // Brings a release, its images and the app's current data to the node that rehearses it.
 
-import { upstreamsOf } from '../../../app/definition/sites.ts';
+import { upstreamsOf } from '../../../app/entrances/upstreams.ts';
 import { formatRecord } from '../../../app/record.ts';
 import type { RehearsedRelease } from '../../../app/rehearsal.ts';
 import { releaseImageIds } from '../../../app/releases.ts';

@@ -2,7 +2,6 @@ import { mkdir, readdir, readFile, realpath, rename, rm, symlink, writeFile } fr
 import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { excludedBackupPaths } from '../../../app/definition/backup.ts';
-import { validSiteHosts } from '../../../app/definition/sites.ts';
 import { APP_PREFIX, RELEASES_PREFIX } from '../../../app/keys.ts';
 import { type AppRecord, deployDirectory, parseRecord, recordSchema } from '../../../app/record.ts';
 import { parseReleases } from '../../../app/releases.ts';
@@ -16,6 +15,7 @@ import { pathExists } from '../../../lib/files.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
 import { createWarning, warningFields } from '../../../lib/warnings.ts';
 import type { CaddyStorage } from '../../../proxy/certificates/storage.ts';
+import { validSiteHosts } from '../../../render/haproxy/domains.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';

@@ -1,6 +1,5 @@
 import { createAppQuery } from '../../../cluster/app-queries.ts';
 import type { ViewedApp } from '../../../cluster/view.ts';
-import { acceptsWildcardCertificate } from '../../../render/caddyfile/on-demand.ts';
 import { tlsHostsOf } from '../tls-hosts.ts';
 import { type ChallengeZone, challengeZoneOf } from './zones.ts';
 
@@ -22,9 +21,9 @@ const ORDERABLE_NAME = /^(?:\*\.)?(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?(?:\.(?
 const orderableSitesIn = createAppQuery(({ name: app, record }) =>
   tlsHostsOf(record)
     .filter(({ host }) => ORDERABLE_NAME.test(host))
-    .map(({ host, directives, renewalRatio }) => ({
+    .map(({ host, acceptsClusterAcme, renewalRatio }) => ({
       site: { app, master: record.master, owner: record.owner || undefined, host, renewalRatio },
-      directives,
+      acceptsClusterAcme,
     })),
 );
 
@@ -35,8 +34,8 @@ export function dnsOrderSitesOf(
   internalCa: boolean,
 ): DnsOrderSite[] {
   if (zones.length === 0) return [];
-  return orderableSitesIn(view).flatMap(({ site, directives }) => {
+  return orderableSitesIn(view).flatMap(({ site, acceptsClusterAcme }) => {
     const zone = challengeZoneOf(site.host, zones);
-    return zone && acceptsWildcardCertificate(directives, internalCa) ? [{ ...site, zone }] : [];
+    return zone && acceptsClusterAcme(internalCa) ? [{ ...site, zone }] : [];
   });
 }

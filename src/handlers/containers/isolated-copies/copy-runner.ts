@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { upstreamsOf } from '../../../app/definition/sites.ts';
+import { upstreamsOf } from '../../../app/entrances/upstreams.ts';
 import { appModelOf } from '../../../app/model.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';

@@ -1,6 +1,6 @@
 // Compares a copy that has become ready with the running app, and checks that it stays ready.
 
-import type { Upstream } from '../../../app/definition/sites.ts';
+import type { Upstream } from '../../../app/entrances/upstreams.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';

@@ -1,4 +1,5 @@
 // The nodes and ports that this node's firewall has to allow. node/firewall reads them on the host.
+
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -9,29 +10,13 @@ import { PUBLIC_PORTS } from '../../../lib/node-ports.ts';
 import { poll } from '../../../lib/retry.ts';
 import { logFailedWrite, logStateLoss, openStateFile } from '../../../lib/state-file.ts';
 import { proxyPathsOf } from '../../../proxy/paths.ts';
-import { parseBindPorts } from '../../../render/haproxy/line.ts';
+import { LOCAL_ADDRESS, publicAppPorts } from '../../../render/haproxy/public-ports.ts';
 import { type NodeAddress, nodeAddressSchema } from '../recovery/record.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 /** A node that Consul has dropped calls every few seconds until it is a member again. */
 const RETURN_WINDOW_MS = 120_000;
 const MAX_STORED_NODES = 500;
-
-const LOCAL_ADDRESS = /^(?:ipv[46]@)?(?:127\.[\d.]+|\[?::1\]?|localhost|host\.docker\.internal):[\d-]+$/;
-const TRUSTS_SENDER = /\saccept-(?:proxy|netscaler-cip)(?:\s|$)/;
-
-/** Returns the ports and ranges on which the apps in a haproxy.cfg accept clients. */
-export function publicAppPorts(haproxyConfig: string): string[] {
-  const ranges = haproxyConfig
-    .split(/^(?=\S)/m)
-    .filter((section) => /^frontend (?:swarm-)?front-/.test(section))
-    .flatMap((section) => [...section.matchAll(/^\s+bind\s+(\S+)(.*)$/gm)])
-    .flatMap(([, addresses = '', options = '']) => (TRUSTS_SENDER.test(options) ? [] : addresses.split(',')))
-    .filter((address) => !LOCAL_ADDRESS.test(address))
-    .map(parseBindPorts)
-    .flatMap((parsed) => (typeof parsed === 'string' ? [] : parsed));
-  return [...new Set(ranges.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)))];
-}
 
 /** Identifies a file's content. It is synchronous, because waking the thread pool costs much more. */
 function fileVersion(path: string): string {

@@ -1,13 +1,13 @@
 // Opens new connections to a node. Existing connections survive a firewall change and hide it.
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { appNodesOf } from '../../../app/definition/balanced.ts';
+import { routesOf } from '../../../app/entrances/record-routes.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { FailedPort__Output as FailedPort } from '../../../generated/covey/v1/FailedPort.ts';
-import { unlessInvalid } from '../../../lib/errors.ts';
 import { hasCode } from '../../../lib/files.ts';
-import { readHaproxy } from '../../../render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../render/haproxy/settings.ts';
 
 const CONSUL_SERVER_PORT = 8300;
@@ -52,9 +52,8 @@ export function neededPorts(
 function appPortsOn(node: string, view: Pick<ClusterView, 'apps'>): NeededPort[] {
   return recordedAppsIn(view).flatMap(({ name, record }) => {
     if (record.stopped || !appNodesOf(record).includes(node)) return [];
-    // Status already reports an unreadable definition as a quarantine.
-    return Object.values(unlessInvalid(() => readHaproxy(record.haproxy)) ?? {})
-      .flatMap(({ backends }) => backends.flatMap(({ peer_port }) => peer_port ?? []))
+    return routesOf(record)
+      .ports.flatMap(({ peer_port }) => peer_port ?? [])
       .map((port) => ({ port, purpose: name, required: false }));
   });
 }

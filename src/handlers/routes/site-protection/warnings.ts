@@ -1,5 +1,5 @@
 import type { PublishedPort } from '../../../app/definition/host-needs.ts';
-import { upstreamsOf } from '../../../app/definition/sites.ts';
+import { upstreamsOf } from '../../../app/entrances/upstreams.ts';
 import { isAddressOnly, rulesForHost } from '../../../app/protection.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import { proxiedPortsIn } from '../../../app/settings/routes/ports.ts';
@@ -31,11 +31,9 @@ interface HostSite {
   port: number;
 }
 
-const hostSitesOf = ({ caddyfile, ct }: AppRecord): HostSite[] =>
-  Object.entries(ct).flatMap(([service, container]) =>
-    upstreamsOf({ caddyfile, ct: { [service]: container } }).flatMap(({ port, onHost }) =>
-      onHost ? [{ service, port }] : [],
-    ),
+const hostSitesOf = (record: AppRecord): HostSite[] =>
+  Object.keys(record.ct).flatMap((service) =>
+    upstreamsOf(record, [service]).flatMap(({ port, onHost }) => (onHost ? [{ service, port }] : [])),
   );
 
 function hostSiteWarning({ service, port }: HostSite): Problem {

@@ -1,5 +1,4 @@
 import type { Config } from '../../../config/schema.ts';
-import { acceptsWildcardCertificate } from '../../../render/caddyfile/on-demand.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import {
   failedVerdict,
@@ -42,9 +41,9 @@ export function caaIdentityOf({ acme: { ca } }: IssuerSettings): string | undefi
 
 /** Whether a site's certificate comes from the cluster's ACME CA, with covey's default options. */
 export const usesClusterAcme = (
-  { host, directives }: Pick<TlsHost, 'host' | 'directives'>,
+  { host, acceptsClusterAcme }: Pick<TlsHost, 'host' | 'acceptsClusterAcme'>,
   { internalCa }: IssuerSettings,
-): boolean => !PRIVATE_NAME.test(host) && acceptsWildcardCertificate(directives, internalCa);
+): boolean => !PRIVATE_NAME.test(host) && acceptsClusterAcme(internalCa);
 
 /** Whether covey can obtain the certificate of a host without a connection from the CA. */
 export const allowsDnsChallenge = (host: string, { dnsZones = [] }: IssuerSettings): boolean =>

@@ -175,7 +175,7 @@ async function caaVerdict(
   certificate: CertificateStatus | undefined,
   signal: AbortSignal,
 ): Promise<StepVerdict> {
-  const site = app ? tls : { host, directives: [] };
+  const site = app ? tls : { host, acceptsClusterAcme: (internalCa: boolean) => !internalCa };
   if (!site || !usesClusterAcme(site, issuer()))
     return skippedVerdict("The site needs no certificate from the cluster's ACME CA.");
   const name = certificate?.dnsChallenge ? site.host : url.hostname;

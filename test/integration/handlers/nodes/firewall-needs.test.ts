@@ -3,13 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import {
-  createFirewallNeeds,
-  publicAppPorts,
-} from '../../../../src/handlers/nodes/network/firewall-needs.ts';
+import { createFirewallNeeds } from '../../../../src/handlers/nodes/network/firewall-needs.ts';
 import { firewallChecks } from '../../../../src/handlers/nodes/network/node-network.ts';
 import { writeIfChanged } from '../../../../src/lib/files.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
+import { publicAppPorts } from '../../../../src/render/haproxy/public-ports.ts';
 import { createCleanup } from '../../peer/support.ts';
 
 const [NODE1, NODE2] = [

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { appPorts, caddyfilesInV2, validateRelease } from '../../../../src/app/definition/describe.ts';
+import { caddyfilesInV2, validateRelease } from '../../../../src/app/definition/describe.ts';
 import { aWarning, warningTexts } from '../../../support/warnings.ts';
 
 const networks = { cluster_default: { name: 'cluster_default', external: true } };
@@ -29,9 +29,9 @@ it('returns the release and its ports if the compose file is valid', () => {
     }),
   });
   expect(result).toMatchObject({ problems: [], warnings: [], release: { domains: ['a.example.com'] } });
-  expect(appPorts(result.release ?? { haproxy: {} })).toEqual([
-    { frontend: 'git', bind: '*:2222' },
-    { frontend: 'git', bind: '*:2223' },
+  expect(result.release?.routes?.ports).toMatchObject([
+    { entry: 'git', published: 2222 },
+    { entry: 'git', published: 2223 },
   ]);
 });
 

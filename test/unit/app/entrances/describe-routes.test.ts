@@ -9,7 +9,8 @@ import { publish, routeApp } from '../../../support/routed-app.ts';
 const routesIn = (config: ProjectModel) => describeRoutes({ config, project: 'shop' });
 const plain = (services: object, networks: object = {}) =>
   routesIn(parseProjectModel({ services, networks }));
-const written = (CADDYFILE: string) => plain({ web: { environment: { CADDYFILE } }, api: {} }).sites;
+const written = (CADDYFILE: string) =>
+  plain({ web: { environment: { CADDYFILE } }, api: { networks: { cluster_default: null } } }).sites;
 const haproxy = (definition: object, service: object = {}) =>
   plain({ mail: { environment: { HAPROXY: JSON.stringify(definition) }, ...service } }).ports;
 
@@ -148,6 +149,17 @@ describe('a handwritten HAPROXY', () => {
   test('has the port that it binds, whatever the name of its section', () => {
     expect(haproxy({ 'smtp-port-25': entry(['*:2525']) })).toMatchObject([
       { kind: 'haproxy', service: 'mail', published: 2525, target: 25, entry: 'smtp-port-25' },
+    ]);
+  });
+
+  test('lists a backend without a port of its own on every port of its frontend', () => {
+    const backends = [2525, 2526, 9999].map((port) => ({ name: `to-${port}`, port, peer_port: port }));
+    const ports = haproxy({ smtp: { ...entry(['*:2525', '*:2526']), backends } });
+    expect(ports.map(({ published, target }) => `${published}:${target}`)).toEqual([
+      '2525:2525',
+      '2525:9999',
+      '2526:2526',
+      '2526:9999',
     ]);
   });
 

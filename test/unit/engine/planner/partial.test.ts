@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { appSettingsSchema } from '../../../../src/app/settings/settings.ts';
 import { withStartFirstAdvice } from '../../../../src/engine/operations/wait-report.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
+import { generatedHaproxy } from '../../../support/routed-app.ts';
 import { actionOf, full, input } from './cases.ts';
 
 const ct = { db: 'foo-db-1', web: 'foo-web-1', worker: 'foo-worker-1' };
@@ -170,7 +172,14 @@ describe('start-first in a partial deploy', () => {
   });
 
   it('applies to a service whose port covey forwards', () => {
-    const changed = plan({ web: REPLACED }, { ...marked, haproxy: { 'foo-port-8080': {} } });
+    const changed = plan(
+      { web: REPLACED },
+      {
+        ...marked,
+        haproxy: generatedHaproxy('foo', 8080),
+        fields: { settings: appSettingsSchema.parse({}) },
+      },
+    );
     expect(actionOf(changed, 'retire@n1').hasPorts).toBe(true);
   });
 

@@ -3,6 +3,7 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import { rollbackQuestion } from '../../../../src/cli/apps/rollback.ts';
 import { rolledBackSettingWarnings } from '../../../../src/handlers/releases/rollback-changes.ts';
 import { createAppVariables } from '../../../../src/handlers/secrets/variable-versions.ts';
+import { generatedHaproxy } from '../../../support/routed-app.ts';
 
 const versions: Record<string, Record<string, string>> = {
   current: { PASSWORD: 'rotated-4711', SAME: 'x', NEW: 'y' },
@@ -80,7 +81,7 @@ it.each<[object, object, string]>([
 
 it.each<[object, object, string]>([
   [{ domains: ['a.example'] }, {}, 'removes domain a.example'],
-  [{}, { haproxy: { 'shop-port-25': {} } }, 'adds port 25'],
+  [{ settings: {} }, { settings: {}, haproxy: generatedHaproxy('shop', 25) }, 'adds port 25'],
   [
     { cron: [job] },
     { cron: [{ ...job, schedule: '1 * * * *' }] },

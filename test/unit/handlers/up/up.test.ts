@@ -253,7 +253,11 @@ describe('Up', () => {
     ['a public site', true, siteWith('reverse_proxy shop-web-1:8123')],
     ['a protected site', false, { protection }],
     ['a password from a label', false, siteWith('basic_auth {\nanna hash\n}')],
-    ['an address list from a label', false, siteWith('@denied not client_ip 10.0.0.0/8')],
+    [
+      'an address list from a label',
+      false,
+      siteWith('@denied not client_ip 10.0.0.0/8\nrespond @denied 403'),
+    ],
     ['an unreadable site', false, siteWith('basic_auth {')],
     ['a protection, but no domain', true, { protection, domains: [] }],
   ])('an app of 0.4.0 with %s may move to the host network: %s', async (_, expected, fields) => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { joinCaddyfiles, readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
+import { readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
+import { joinCaddyfiles } from '../../../../src/render/caddyfile/transform.ts';
 
 describe('the CADDYFILE of an app', () => {
   it('has no sites if it is empty', () => {

@@ -1,10 +1,8 @@
-import { unlessInvalid } from '../../../../lib/errors.ts';
 import { shellQuote } from '../../../../lib/shell-quote.ts';
-import type { Directive } from '../../../../render/caddyfile/ast.ts';
-import { parseCaddyfile } from '../../../../render/caddyfile/parser.ts';
 import type { ProjectModel } from '../../../compose/model.ts';
+import { routesOf } from '../../../entrances/record-routes.ts';
 import type { AppRecord, NamedRecord } from '../../../record.ts';
-import { domainAddress, parseDomain } from '../../domain.ts';
+import { parseDomain } from '../../domain.ts';
 import { type SiteLabel, summaryOf } from '../../summary.ts';
 import { isProtectedSite, siteLabelsOf } from './findings.ts';
 import { readProjectLabels } from './site-rules.ts';
@@ -17,14 +15,16 @@ export function siteLabelsOfRelease(model: ProjectModel, ignored: readonly strin
   return siteLabelsOf(readProjectLabels(model, ignored), targets);
 }
 
-const restrictsClients = ({ name, args, block = [] }: Directive): boolean =>
-  name.text === 'basic_auth' || args.some(({ text }) => text === 'client_ip') || block.some(restrictsClients);
-
 /** Whether any site of the app requires a sign-in, a password or certain client addresses. */
-export function hasRestrictedSite({ protection, caddyfile }: AppRecord): boolean {
-  const blocks = unlessInvalid(() => parseCaddyfile(caddyfile))?.sites;
-  if (blocks === undefined) return true; // An unreadable site may be private.
-  return Boolean(protection?.length) || blocks.some(({ directives }) => directives.some(restrictsClients));
+export function hasRestrictedSite(record: AppRecord): boolean {
+  const { sites } = routesOf(record);
+  // An unreadable site may be private.
+  const isUnreadable = sites.length === 0 && record.caddyfile.trim() !== '';
+  return (
+    isUnreadable ||
+    Boolean(record.protection?.length) ||
+    sites.some(({ restricted }) => restricted.length > 0)
+  );
 }
 
 /** Describes the sites that an app serves publicly despite their labels. Returns undefined if there are none. */
@@ -35,15 +35,11 @@ export function exposedSitesProblem(
   // A preview has other hosts, and is private unless a user has decided otherwise.
   if (siteLabels.length === 0 || record.trial) return undefined;
   const protectedSites = (record.protection ?? []).map(({ site }) => site);
-  // Status reports an invalid Caddyfile as a quarantine.
-  const blocks = unlessInvalid(() => parseCaddyfile(record.caddyfile))?.sites ?? [];
   const dropped = siteLabels.filter(({ domain, site, restricts, applied }) => {
-    const url = `https://${domainAddress(parseDomain(domain))}`;
-    const block = blocks.find(({ addresses }) =>
-      addresses.some(({ text }) => text.replace(/,$/, '') === url),
-    );
-    if (block === undefined || isProtectedSite(protectedSites, site)) return false;
-    return !applied || (restricts && !block.directives.some(restrictsClients));
+    const { host, path } = parseDomain(domain);
+    const route = routesOf(record).sites.find((each) => each.host === host && each.path === path);
+    if (route === undefined || isProtectedSite(protectedSites, site)) return false;
+    return !applied || (restricts && route.restricted.length === 0);
   });
   const exposed = dropped.filter(({ restricts }) => restricts);
   const [first] = exposed;

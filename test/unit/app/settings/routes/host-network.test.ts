@@ -3,7 +3,9 @@ import { limitsSchema } from '../../../../../src/access/people.ts';
 import { parseProjectModel } from '../../../../../src/app/compose/model.ts';
 import { describeRelease } from '../../../../../src/app/definition/describe.ts';
 import { portsOf } from '../../../../../src/app/definition/host-needs.ts';
-import { indexesOfSitesNeeding, upstreamsOf } from '../../../../../src/app/definition/sites.ts';
+import { withStoredRoutes } from '../../../../../src/app/entrances/record-routes.ts';
+import { indexesOfSitesNeeding } from '../../../../../src/app/entrances/record-traits.ts';
+import { upstreamsOf } from '../../../../../src/app/entrances/upstreams.ts';
 import type { PolicyScope } from '../../../../../src/app/tenant/rule.ts';
 import { routeFaults } from '../../../../../src/app/tenant/sites.ts';
 import { toPreviewModel } from '../../../../../src/docker/compose/preview.ts';
@@ -17,8 +19,10 @@ const options = { domains: [`${host}=web:8123`], settings: { keeps_host_network:
 
 const releaseOf = (config: unknown) =>
   describeRelease({ config, project: 'shop', commit: 'c', driver: VOLUME_DRIVER, hasUpdateScript: false });
-const upstreamsIn = (config: unknown) =>
-  upstreamsOf({ caddyfile: releaseOf(config).caddyfile, ct: { web: 'shop-web-1' } });
+function upstreamsIn(config: unknown) {
+  const { caddyfile, haproxy, containers: ct, routes } = releaseOf(config);
+  return upstreamsOf(withStoredRoutes({ caddyfile, haproxy, ct }, routes));
+}
 
 it("leads a domain to the node's port, and leaves the services on the host network", () => {
   const services = { web: { ...web, environment: { MQTT: 'localhost' } }, mqtt: web };
@@ -26,7 +30,7 @@ it("leads a domain to the node's port, and leaves the services on the host netwo
   expect([...summary.problems, ...problems]).toEqual([]);
   expect(model.services.web).toMatchObject(web);
   expect(upstreamsIn(model)).toEqual([{ container: 'shop-web-1', port: 8123, http: true, onHost: true }]);
-  expect(indexesOfSitesNeeding(releaseOf(model).caddyfile, ['shop-web-1'])).toEqual([0]);
+  expect(indexesOfSitesNeeding(releaseOf(model), ['shop-web-1'])).toEqual([0]);
 });
 
 it('requires the port to be free on the node, and warns that it is open there', () => {

@@ -14,6 +14,7 @@ import { CoveyError } from '../../../../../src/lib/errors.ts';
 import type { Problem } from '../../../../../src/lib/problem.ts';
 import { fakeContext } from '../../../../support/context.ts';
 import { fakePeers } from '../../../../support/peers.ts';
+import { generatedHaproxy } from '../../../../support/routed-app.ts';
 import { full, release, running } from '../../../engine/planner/cases.ts';
 
 const { repo: repoUrl, branch } = namedAppSource('shop');
@@ -163,11 +164,7 @@ describe('an adoption', () => {
     });
     // Docker publishes port 7000, as it does for a service on several nodes.
     const ports = [port('5432', 'every-node'), port('7000', 'every-node'), port('9000', 'loopback')];
-    const entry = {
-      frontend: { mode: 'tcp', bind: ['*:5432'] },
-      backends: [{ ct: 'db', port: 1, peer_port: 5432 }],
-    };
-    const inspected = { summary: appSummarySchema.parse({ ports }), haproxy: { 'shop-port-5432': entry } };
+    const inspected = { summary: appSummarySchema.parse({ ports }), haproxy: generatedHaproxy('shop', 5432) };
     const warningsFor = async (old: object) =>
       (await deploy({ old, inspected, dryRun: true })).plan?.warnings.filter(
         ({ reason }) => reason === 'port-forwarded',
@@ -197,7 +194,11 @@ describe('an adoption', () => {
       settings: { ...EMPTY, paths, image_volumes: [DB_VOLUME], adopted: true, data_only: true },
       volumes: ['shop_data'],
     });
-    const withPort = { ...adopted, haproxy: { git: {}, 'shop-port-5432': {} } };
+    const smtp = {
+      frontend: { mode: 'tcp', bind: ['*:2525'] },
+      backends: [{ ct: 'mail', port: 25, peer_port: 2525 }],
+    };
+    const withPort = { ...adopted, haproxy: { 'smtp-port-25': smtp, ...generatedHaproxy('shop', 5432) } };
     expect(rollbackSettings(withPort, target, [target]).settings).toMatchObject({ forwarded_ports: [5432] });
     expect(rollbackSettings(legacy, target, [target])).toEqual({ settings: null, volumes: [] });
   });

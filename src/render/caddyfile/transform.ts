@@ -1,18 +1,38 @@
-import { readCaddyfile } from '../render/caddyfile/app.ts';
-import { type Directive, directive, type Word } from '../render/caddyfile/ast.ts';
-import { printCaddyfile } from '../render/caddyfile/printer.ts';
-import { withoutSnippets } from '../render/caddyfile/snippets.ts';
-import { PROXY_DIRECTIVES, upstreamsOf } from './definition/sites.ts';
+// The changes that covey makes to the text of an app's CADDYFILE before it renders it.
+import { unlessInvalid } from '../../lib/errors.ts';
+import { readCaddyfile } from './app.ts';
+import { type Directive, directive, type Word } from './ast.ts';
+import { renameLoggers } from './loggers.ts';
+import { printCaddyfile } from './printer.ts';
+import { renameSnippets, withoutSnippets } from './snippets.ts';
+import { PROXY_DIRECTIVES } from './upstreams.ts';
 
 /**
- * Returns a container's short ID, which Docker resolves even after the container is renamed. An
- * alias cannot be added on a network that the container has already joined, and its address may be
- * reused by another container.
+ * Joins the CADDYFILEs of several services into one text for the record. A single file is returned
+ * unchanged. Several files are converted to Caddy 2, because each can have its own syntax, its own
+ * snippets and loggers, and a single site without braces.
+ * @throws CoveyError `invalid` like `readCaddyfile`, and if two files have the same address
+ * (positions then refer to the joined text)
  */
-export const upstreamName = (id: string): string => id.slice(0, 12);
+export function joinCaddyfiles(texts: readonly string[]): string {
+  const [only, ...more] = texts.filter((text) => text.trim() !== '');
+  if (only === undefined) return '';
+  if (more.length === 0) return only;
+  const files = [only, ...more].map((text, index) => {
+    const rename = (name: string) => `${name}-${index + 1}`;
+    return renameLoggers(renameSnippets(readCaddyfile(text), rename), rename);
+  });
+  const joined = `# caddy v2\n${printCaddyfile({
+    snippets: files.flatMap(({ snippets }) => snippets),
+    sites: files.flatMap(({ sites }) => sites),
+  })}`;
+  readCaddyfile(joined);
+  return joined;
+}
 
-/** Whether Caddy can resolve the short ID. Go's resolver rejects all-digit names (1 ID in 281). */
-export const hasUpstreamName = (id: string): boolean => /\D/.test(upstreamName(id));
+/** Returns a CADDYFILE in the syntax of Caddy 2, or undefined if it is invalid. */
+export const toCaddy2 = (text: string): string | undefined =>
+  unlessInvalid(() => printCaddyfile(readCaddyfile(text)));
 
 /**
  * Maps a container name to the hosts that replace it. Keys are lower case, as hosts ignore case.
@@ -57,25 +77,12 @@ export function withOwnContainers(caddyfile: string, containers: Readonly<Record
   return text === withReplacedUpstreams(caddyfile, {}, directiveNames) ? caddyfile : text;
 }
 
-/**
- * Whether the upstreams can be replaced without any visible effect. They must use plain HTTP, which
- * ignores the upstream's host name, and the CADDYFILE must not name the containers elsewhere.
- */
-export function canReplaceUpstreams(served: {
-  caddyfile: string;
-  ct: Readonly<Record<string, string>>;
-}): boolean {
-  if (!upstreamsOf(served).every(({ http }) => http)) return false;
-  const names = Object.values(served.ct).map((name) => name.toLowerCase());
-  try {
-    const rewritten = withReplacedUpstreams(
-      served.caddyfile,
-      Object.fromEntries(names.map((name) => [name, ['x']])),
-    );
-    return !names.some((name) => rewritten.toLowerCase().includes(name));
-  } catch {
-    return false; // rendering reports the error
-  }
+/** Whether a valid CADDYFILE names these containers only as upstreams, which can be replaced. */
+export function namesOnlyAsUpstreams(caddyfile: string, containers: readonly string[]): boolean {
+  const names = containers.map((name) => name.toLowerCase());
+  const replacements = Object.fromEntries(names.map((name) => [name, ['x']]));
+  const rewritten = unlessInvalid(() => withReplacedUpstreams(caddyfile, replacements))?.toLowerCase();
+  return rewritten !== undefined && !names.some((name) => rewritten.includes(name));
 }
 
 function replaceIn(item: Directive, names: Replacements, directiveNames: readonly string[]): Directive {
@@ -116,3 +123,19 @@ function replaceHost(word: Word, names: Replacements): Word[] {
   const found = names[host.toLowerCase()];
   return found === undefined ? [word] : found.map((name) => ({ ...word, text: `${scheme}${name}${port}` }));
 }
+
+/** A line of a CADDYFILE that lists upstreams, in the syntax of Caddy 1 or 2. */
+const UPSTREAM_LINE =
+  /^([ \t]*(?:reverse_proxy|php_fastcgi|forward_auth|to|proxy|fastcgi|upstream)[ \t])(.*)$/gm;
+
+/** Returns the words in the upstreams of a CADDYFILE that need not be valid. */
+export const upstreamWordsIn = (caddyfile: string): string[] =>
+  [...caddyfile.matchAll(UPSTREAM_LINE)].flatMap(([, , list = '']) => list.split(/[\s:/]+/));
+
+/** Changes the address of each upstream, and leaves the rest of the text as it is written. */
+export const mapUpstreamAddresses = (caddyfile: string, change: (address: string) => string): string =>
+  caddyfile.replace(
+    UPSTREAM_LINE,
+    (_, name: string, list: string) =>
+      name + list.replace(/(?<!\S)[^\s/@]\S*/g, (address) => change(address)),
+  );

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { foreignUpstreams } from '../../../../src/app/definition/preview-upstreams.ts';
+import { foreignTargetsIn } from '../../../../src/render/caddyfile/confinement.ts';
 
 test.each([
   ['reverse_proxy preview-web-2:80', []],
@@ -8,7 +8,5 @@ test.each([
   ['reverse_proxy unix//run/php/shop.sock', ['unix//run/php/shop.sock']],
 ])('the lines %j of a preview have the foreign upstreams %j', (lines, upstreams) => {
   const caddyfile = `preview.example.com {\n${lines}\n}\n`;
-  expect(foreignUpstreams({ caddyfile, containers: { web: 'preview-web-1' } })).toEqual(
-    upstreams.map((upstream) => expect.stringContaining(` ${upstream},`)),
-  );
+  expect(foreignTargetsIn(caddyfile, ['preview-web-1'])).toEqual(upstreams);
 });

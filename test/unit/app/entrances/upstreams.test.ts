@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { hasOwnPorts, type Upstream, upstreamsOf } from '../../../../src/app/definition/sites.ts';
+import { canReplaceUpstreams, type Upstream, upstreamsOf } from '../../../../src/app/entrances/upstreams.ts';
+import { hasOwnPorts } from '../../../../src/render/haproxy/sections.ts';
 
 const ct = { web: 'shop-web-1', api: 'Shop-Api-1', php: 'shop-php-1' };
 const plain = (container: string, port: number): Upstream => ({ container, port, http: true });
@@ -47,9 +48,14 @@ it.each<[string, string, Upstream[]]>([
     'shop {\n @x path /x\n reverse_proxy @x {env.A}:1 unix//run/a.sock other.example.com:443\n respond /ok 200\n}',
     [],
   ],
+  [
+    'no upstream that only handles the response of another',
+    'a {\n reverse_proxy shop-web-1 {\n handle_response {\n reverse_proxy shop-api-1\n }\n }\n}',
+    [plain('shop-web-1', 80)],
+  ],
   ['nothing for an invalid CADDYFILE', 'shop {', []],
 ])('upstreamsOf returns %s', (_, caddyfile, upstreams) => {
-  expect(upstreamsOf({ caddyfile, ct })).toEqual(upstreams);
+  expect(upstreamsOf({ caddyfile, haproxy: {}, ct })).toEqual(upstreams);
 });
 
 it.each<[string, Record<string, unknown>, boolean]>([
@@ -58,4 +64,26 @@ it.each<[string, Record<string, unknown>, boolean]>([
   ['true if the app has its own frontend', { 'http-in': {}, ssh: {} }, true],
 ])('hasOwnPorts returns %s', (_, haproxy, expected) => {
   expect(hasOwnPorts(haproxy)).toBe(expected);
+});
+
+it.each<[string, boolean, string]>([
+  ['allows a plain HTTP upstream', true, 'foo.example.com {\n reverse_proxy foo-web-1:8080\n}'],
+  ['allows a Caddy 1 proxy', true, 'foo.example.com {\n proxy / foo-web-1:8080\n}'],
+  ['allows a site without upstreams', true, 'foo.example.com {\n respond hello\n}'],
+  ['allows an empty CADDYFILE', true, ''],
+  ['rejects a TLS upstream', false, 'foo.example.com {\n reverse_proxy https://foo-web-1\n}'],
+  ['rejects a FastCGI upstream', false, 'foo.example.com {\n php_fastcgi foo-web-1:9000\n}'],
+  [
+    'rejects a container that is also named in a header',
+    false,
+    'foo.example.com {\n reverse_proxy foo-web-1:80 {\n header_up Host foo-web-1\n }\n}',
+  ],
+  [
+    'rejects a container that is used by forward_auth',
+    false,
+    'foo.example.com {\n forward_auth foo-web-1:80 {\n uri /a\n }\n}',
+  ],
+  ['rejects an invalid CADDYFILE', false, 'foo.example.com {'],
+])('canReplaceUpstreams %s', (_, expected, caddyfile) => {
+  expect(canReplaceUpstreams({ caddyfile, haproxy: {}, ct: { web: 'foo-web-1' } }, ['web'])).toBe(expected);
 });

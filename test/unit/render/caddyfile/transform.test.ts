@@ -1,13 +1,9 @@
 import { expect, it } from 'vitest';
-import {
-  canReplaceUpstreams,
-  upstreamName,
-  withReplacedUpstreams,
-} from '../../../src/app/replace-upstreams.ts';
+import { upstreamName } from '../../../../src/app/upstream-name.ts';
+import { withReplacedUpstreams } from '../../../../src/render/caddyfile/transform.ts';
 
 const ID = '0123456789abcdef';
 const names = { 'foo-web-1': [upstreamName(ID)] };
-const ct = { web: 'Foo-web-1' };
 
 it("replaces a container's name by its short ID only in upstreams", () => {
   const caddyfile = `(shared) {
@@ -73,26 +69,4 @@ ${retryLines('                ')}            }
     reverse_proxy other:80
 }
 `);
-});
-
-it.each<[string, boolean, string]>([
-  ['allows a plain HTTP upstream', true, 'foo.example.com {\n reverse_proxy foo-web-1:8080\n}'],
-  ['allows a Caddy 1 proxy', true, 'foo.example.com {\n proxy / foo-web-1:8080\n}'],
-  ['allows a site without upstreams', true, 'foo.example.com {\n respond hello\n}'],
-  ['allows an empty CADDYFILE', true, ''],
-  ['rejects a TLS upstream', false, 'foo.example.com {\n reverse_proxy https://foo-web-1\n}'],
-  ['rejects a FastCGI upstream', false, 'foo.example.com {\n php_fastcgi foo-web-1:9000\n}'],
-  [
-    'rejects a container that is also named in a header',
-    false,
-    'foo.example.com {\n reverse_proxy foo-web-1:80 {\n header_up Host foo-web-1\n }\n}',
-  ],
-  [
-    'rejects a container that is used by forward_auth',
-    false,
-    'foo.example.com {\n forward_auth foo-web-1:80 {\n uri /a\n }\n}',
-  ],
-  ['rejects an invalid CADDYFILE', false, 'foo.example.com {'],
-])('canReplaceUpstreams %s', (_, expected, caddyfile) => {
-  expect(canReplaceUpstreams({ caddyfile, ct })).toBe(expected);
 });
