@@ -39,13 +39,15 @@ it.each([undefined, 'agency'])(
       ...(owner && { tenant: { name: owner } }),
     });
     const config = await compose.config(dir, 'shop');
-    const { caddyfile, domains } = describeRelease({
+    const { caddyfile, domains, routes } = describeRelease({
       config,
       project: 'shop',
       commit: 'c',
       driver: 'ours',
       hasUpdateScript: false,
     });
+    const site = { host: 'shop.example.com', path: '', service: 'web', port: 81, restricted: [] };
+    expect(routes).toEqual({ sites: [site], ports: [], networks: [] });
 
     let record: object = {
       ...deploy,
