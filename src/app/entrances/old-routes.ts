@@ -1,11 +1,9 @@
 // Version 0.5.0 and earlier stored routes only as the text for the proxies, even the generated ones.
-import { isDeepStrictEqual } from 'node:util';
 import { unlessInvalid } from '../../lib/errors.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import type { ServiceRoutes } from '../definition/service-routes.ts';
 import type { AppRecord } from '../record.ts';
-import { haproxyOfPorts } from '../settings/routes/ports.ts';
 import type { AppRoutes } from './routes.ts';
 import { distinctRoutes } from './routes.ts';
 import { portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
@@ -35,11 +33,11 @@ export function routesInRecordTexts({ caddyfile, haproxy, ct, settings, balanced
   };
 }
 
-/** Whether an entry is exactly what covey generates for the port on which it listens. */
+/** Whether an entry has the name, the `bind` and the backend that covey generates for a port. */
 function hasGeneratedForm(definition: HaproxyDefinition, entry: string): boolean {
   const { frontend, backends = [] } = definition[entry] ?? {};
-  const { port: target = 0, peer_port: published = 0 } = backends[0] ?? {};
-  const written = { frontend, backends: backends.map(({ ct: _, ...backend }) => backend) };
-  const generated = haproxyOfPorts([{ entry, published, target }])[entry];
-  return entry.endsWith(`-port-${published}`) && isDeepStrictEqual(written, generated);
+  return backends.some(
+    ({ name, peer_port: port }) =>
+      name === entry && entry.endsWith(`-port-${port}`) && frontend?.bind.includes(`*:${port}`),
+  );
 }

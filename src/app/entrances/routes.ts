@@ -68,7 +68,7 @@ export const releaseRoutesSchema = z.looseObject({
   sites: z.array(siteRouteSchema),
   ports: z.array(portRouteSchema),
   networks: z.array(networkRouteSchema),
-  /** True for a release of 0.5.0 or earlier, of which only the sites and HAProxy's ports are known. */
+  /** True if only the sites and HAProxy's ports are known, as for a release that 0.5.0 has deployed. */
   is_partial: z.boolean().optional(),
 });
 export type AppRoutes = z.output<typeof releaseRoutesSchema>;
