@@ -5,7 +5,7 @@ export function serviceReplicas(service: ProjectService): number {
 }
 
 /** Returns the name that compose v2 gives the service's first container. */
-export function containerName(project: string, name: string, service: ProjectService): string {
+function containerName(project: string, name: string, service: ProjectService): string {
   return service.container_name ?? `${project}-${name}-1`;
 }
 

@@ -8,7 +8,7 @@ import { withoutSnippets } from './snippets.ts';
 import { type CaddyUpstream, proxiesIn } from './upstreams.ts';
 
 /** The effects of a site's `tls` directives. */
-export interface CaddySiteTls {
+interface CaddySiteTls {
   readonly renewalRatio: number | undefined;
   readonly isOnDemand: boolean;
   readonly hasCertificateSource: boolean;
