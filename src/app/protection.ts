@@ -30,8 +30,8 @@ export const protectionRuleSchema = z.looseObject({
   adds: z.boolean().optional(),
   /** True for an exception that admits everyone. Its path matches whole segments only. */
   public: z.boolean().optional(),
-  /** The services that the rule has covered. A new host of one of them inherits the rule. */
-  services: z.array(z.string()).optional(),
+  /** The services that the rule has covered, each with the path of its site. Their new hosts inherit it. */
+  services: z.array(z.looseObject({ name: z.string(), path: z.string() })).optional(),
 });
 
 export type ProtectionRule = z.output<typeof protectionRuleSchema>;
@@ -62,12 +62,16 @@ export function isException(rule: ProtectionRule, rules: readonly ProtectionRule
   return rulesForPath(others, host, path || '/').length > 0;
 }
 
+export const containerPortSchema = z.looseObject({ service: z.string(), port: z.int() });
+
+export type ContainerPort = z.output<typeof containerPortSchema>;
+
 /** Admits only some clients to a port of the app. The record field `port_protection` is a list of these rules. */
 export const portRuleSchema = z.looseObject({
   port: z.int(),
   from: z.array(z.string()),
   /** The container ports that the rule has covered. A new way to one of them inherits the rule. */
-  targets: z.array(z.looseObject({ service: z.string(), port: z.int() })).optional(),
+  targets: z.array(containerPortSchema).optional(),
 });
 
 export type PortProtectionRule = z.output<typeof portRuleSchema>;

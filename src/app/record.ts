@@ -10,7 +10,7 @@ import { takeoverSchema } from './definition/takeover.ts';
 import { appLinkSchema } from './links.ts';
 import { outsideSchema } from './outside-resources.ts';
 import { previewSchema } from './preview.ts';
-import { portRuleSchema, protectionRuleSchema } from './protection.ts';
+import { containerPortSchema, portRuleSchema, protectionRuleSchema } from './protection.ts';
 import { protectionGoalSchema } from './protection-goal.ts';
 import { appSettingsSchema } from './settings/settings.ts';
 import { updateOverridesSchema } from './update-schedule.ts';
@@ -110,6 +110,8 @@ export const recordSchema = z.looseObject({
   protection: z.array(protectionRuleSchema).nullish(),
   /** The ports that admit only some addresses. It is carried over like `protection`. */
   port_protection: z.array(portRuleSchema).nullish(),
+  /** The container ports that were closed when they were last in the compose file. They stay closed. */
+  closed_ports: z.array(containerPortSchema).nullish(),
   /** The ports of other apps that this app may reach. Deploys and rollbacks carry the field over. */
   links: z.array(appLinkSchema).nullish(),
   /** Set if `covey up` created the app or `covey app adopt` converted it. */

@@ -167,3 +167,10 @@ export function switchOf(flag: boolean | undefined): string {
   if (flag === undefined) return '';
   return flag ? 'on' : 'off';
 }
+
+/** The only consent to admit further clients. `--yes` is not that consent. */
+export const openOption = (): Option =>
+  new Option(
+    '--open <entrance>',
+    'open this site, port or network on purpose, although it was closed or restricted (repeatable)',
+  ).argParser(collectRepeatedOption);

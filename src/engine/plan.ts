@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { ServiceChange } from '../app/changes/service-change.ts';
 import { appChecksOf } from '../app/definition/checks.ts';
+import type { Entrance } from '../app/entrances/entrance.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { UndecidedLabel } from '../app/settings/routes/labels/undecided.ts';
 import type { AppSummary } from '../app/settings/summary.ts';
@@ -71,6 +72,8 @@ export interface Plan {
   /** For a rollback: the deploy ID of the current release. */
   readonly current?: string;
   readonly expected?: MoveEstimate;
+  /** Set by the engine if the plan commits a record. `before` is empty for a new app. */
+  readonly entrances?: { readonly before: readonly Entrance[]; readonly after: readonly Entrance[] };
   /** For a new release of an app with settings on its master: the effect on each service. */
   readonly services?: readonly (ServiceChange & { startFirst: boolean })[] | undefined;
   /** Set together with `services`: whether an undo restores the volumes. */

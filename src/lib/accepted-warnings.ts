@@ -29,7 +29,6 @@ const LASTING_REASONS: ReadonlySet<string> = new Set<WarningReason>([
   'slow-stop',
   'protection-bypassed',
   'protection-without-tls',
-  'protection-scope',
 ]);
 
 /** The effects of these warnings occur when the app changes its node, so each move repeats them. */

@@ -27,6 +27,7 @@ export const ERROR_REASONS = [
   'rehearsal-failed',
   'repository-denied',
   'no-response',
+  'access-widened',
 ] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 
@@ -36,17 +37,26 @@ export class CoveyError extends Error {
   readonly hint: string | undefined;
   /** Defaults to the reason of `cause`, so that it survives wrapping. */
   readonly reason: ErrorReason | undefined;
+  /** The names of the objects that `reason` concerns, if a client needs them. They survive wrapping too. */
+  readonly subjects: readonly string[] | undefined;
 
   constructor(
     code: ErrorCode,
     message: string,
-    options: { cause?: unknown; hint?: string; reason?: ErrorReason | undefined } = {},
+    options: {
+      cause?: unknown;
+      hint?: string;
+      reason?: ErrorReason | undefined;
+      subjects?: readonly string[] | undefined;
+    } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'CoveyError';
     this.code = code;
     this.hint = options.hint;
-    this.reason = options.reason ?? (options.cause instanceof CoveyError ? options.cause.reason : undefined);
+    const inner = options.cause instanceof CoveyError ? options.cause : undefined;
+    this.reason = options.reason ?? inner?.reason;
+    this.subjects = options.subjects ?? inner?.subjects;
   }
 }
 

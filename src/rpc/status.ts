@@ -38,6 +38,7 @@ export const grpcStatusName = (code: ErrorCode): string => status[GRPC_STATUS_BY
 const codeKey = 'covey-code';
 const hintKey = 'covey-hint';
 const reasonKey = 'covey-reason';
+const subjectsKey = 'covey-subjects';
 // Trailers share one HTTP/2 header block of 64 KiB, and an escaped character can need 9 bytes.
 const MAX_DETAILS_CHARACTERS = 4000;
 const MAX_HINT_CHARACTERS = 1000;
@@ -48,6 +49,7 @@ export function toGrpcStatus(thrown: unknown): StatusObject {
   const metadata = new Metadata();
   metadata.set(codeKey, error.code);
   if (error.reason !== undefined) metadata.set(reasonKey, error.reason);
+  if (error.subjects?.length) metadata.set(subjectsKey, error.subjects.map(encodeURIComponent).join());
   if (error.hint !== undefined)
     metadata.set(hintKey, escapeHeader(toHeaderText(error.hint, MAX_HINT_CHARACTERS)));
   return {
@@ -66,8 +68,10 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
     const options =
       typeof hint === 'string' ? { cause: thrown, hint: unescapeHeader(hint) } : { cause: thrown };
     const reason = ERROR_REASONS.find((each) => thrown.metadata.get(reasonKey).includes(each));
+    const [subjects] = thrown.metadata.get(subjectsKey);
+    const named = typeof subjects === 'string' ? subjects.split(',').map(decodeURIComponent) : undefined;
     // The other peer threw a CoveyError, so pass on its message unchanged.
-    return new CoveyError(code, thrown.details, { ...options, reason });
+    return new CoveyError(code, thrown.details, { ...options, reason, subjects: named });
   }
   // grpc-js reports a connection that closes during a call as INTERNAL, for example if a peer dies.
   const isInterrupted = thrown.details.includes('Call ended without gRPC status');

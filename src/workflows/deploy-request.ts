@@ -15,6 +15,7 @@ export const DEPLOY_REQUEST_DEFAULTS = {
   noSlave: false,
   discardWrites: false,
   convertDatabases: false,
+  open: [],
   rehearsal: null,
   rehearsalId: '',
 } as const satisfies Partial<DeployRequest>;

@@ -1,3 +1,5 @@
+import type { PortRoute } from './routes.ts';
+
 /** One rule that a client has to satisfy. */
 export interface AccessCondition {
   /** The rule's site or port, as `covey domain protect` takes it. Empty for the method `project`. */
@@ -32,4 +34,8 @@ export interface Entrance {
   readonly clients: 'anyone' | 'node' | 'apps' | 'nobody';
   /** A client that can connect is admitted if it satisfies all of these. */
   readonly conditions: readonly AccessCondition[];
+  /** For a site or a path. It covers the paths that start with `path`, unless a longer one does. */
+  readonly site?: { readonly host: string; readonly path: string; readonly matchesSegments: boolean };
+  /** For a port or a HAPROXY frontend. */
+  readonly route?: PortRoute;
 }

@@ -49,13 +49,15 @@ interface ProjectFields {
   profiles?: readonly string[] | undefined;
 }
 
+export const MAX_CLOSED_PORTS = 200;
+
 /** The settings are stored in the record and in each entry of the release list, in Consul. */
 const MAX_COUNTS = {
   'compose files': 20,
   profiles: 50,
   domains: 100,
   paths: 200,
-  'closed ports': 200,
+  'closed ports': MAX_CLOSED_PORTS,
   'ignored labels': 200,
   'start-first services': 50,
 } as const;

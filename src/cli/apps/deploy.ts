@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { PLAN_HELP, REQUEST_ID_HELP, replicaOption, WAIT_HELP } from '../options.ts';
+import { openOption, PLAN_HELP, REQUEST_ID_HELP, replicaOption, WAIT_HELP } from '../options.ts';
 
 const help = `
 A failed deploy is undone. If \`--master\` differs from the current master, the
@@ -33,6 +33,7 @@ export function deployCommand(): Command {
     .addOption(replicaOption('--replica <node>', 'replicate the volumes to this node'))
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--update', "run the release's update.sh before starting the app")
+    .addOption(openOption())
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .option('--request-id <id>', REQUEST_ID_HELP)

@@ -7,7 +7,7 @@ import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callPush, type PushResult } from '../../rpc/push-call.ts';
 import { runOperationCommand } from '../operate.ts';
-import { replicaOption, WAIT_HELP } from '../options.ts';
+import { openOption, replicaOption, WAIT_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { inspectLocalCheckout, type LocalCheckout } from './checkout.ts';
@@ -20,6 +20,7 @@ interface Options {
   branch?: string;
   force?: boolean;
   wait?: boolean;
+  open?: string[];
 }
 
 /** The maximum number of uncommitted files that the warning lists. */
@@ -50,6 +51,7 @@ export function pushCommand(): Command {
     )
     .option('--branch <name>', 'push this branch (default: the current branch)')
     .option('--force', 'overwrite previously pushed commits that the branch does not contain')
+    .addOption(openOption())
     .option('--wait', WAIT_HELP)
     .addHelpText('after', help)
     .action(async ({ name, branch, force = false, ...options }: Options, command: Command) => {

@@ -5,14 +5,15 @@ import { CoveyError } from '../../lib/errors.ts';
 import { hasReason } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import { APP_HELP, openOption, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { sanitizeLine } from '../output.ts';
 
 const help = `
 Stops the app, restores its replicated volumes to their state when the earlier
 release was replaced, and starts that release with its original images.
 update.sh does not run. Variables, domains and other settings roll back with the
-code, and the plan lists each one that changes.
+code, and the plan lists each one that changes. Rules are not rolled back, and
+whatever is closed now stays closed.
 
 covey saves the current data as snapshots named VOLUME@TIME@+before-rollback.
 To undo a rollback, run the command again. This does not undo a rollback with
@@ -42,6 +43,7 @@ export function rollbackCommand(): Command {
     )
     .option('--code-only', 'roll back the code and keep the current data')
     .option('--data-only', 'roll back the data and keep the current code')
+    .addOption(openOption())
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .option('--yes', YES_HELP)

@@ -19,7 +19,8 @@ import { accessText, protectionsText } from './site-access.ts';
 
 const help = `
 Adding or removing a domain deploys the app's running commit. It creates a
-release, so \`covey rollback --code-only\` undoes it.
+release, so \`covey rollback --code-only\` undoes it. A new domain inherits the
+rules of its service. A port that a removed domain had replaced stays closed.
 
 Examples:
   covey domain add shop www.example.com

@@ -39,6 +39,7 @@ const SETTINGS_FLAGS = [
   'protect',
   'protectFrom',
   'ignoreLabel',
+  'open',
   'startFirst',
   'data',
   'hostPath',
@@ -78,7 +79,7 @@ export function addRouteAndPathFlags(command: Command): Command {
     .option('--host-path <path>', 'leave this mounted path on the node, unprotected (repeatable)', collect)
     .option('--release-path <path>', 'replace this mounted path with each deploy (repeatable)', collect)
     .option('--unpublish <port>', 'close this published port (repeatable)', collectPort)
-    .option('--publish <port>', 'reopen a port that `--unpublish` closed (repeatable)', collectPort);
+    .option('--publish <port>', 'open this closed port on purpose (repeatable)', collectPort);
 }
 
 function addProjectFlags(command: Command): Command {

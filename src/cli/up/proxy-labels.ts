@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import { parseClientAddresses } from '../../app/client-addresses.ts';
+import { parseEntranceNames } from '../../app/entrances/names.ts';
 import { assertProtectFlagsComplete, parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { listApps } from '../names/resolve.ts';
-import { collectRepeatedOption } from '../options.ts';
+import { collectRepeatedOption, openOption } from '../options.ts';
 import { print } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { printSiteLogin, protectedTargetOf, protectionsText } from './site-access.ts';
@@ -13,9 +14,10 @@ export interface LabelFlags {
   protect?: string[];
   protectFrom?: string[];
   ignoreLabel?: string[];
+  open?: string[];
 }
 
-/** Adds the flags that protect sites and ports, or ignore the proxy labels that covey cannot apply. */
+/** Adds the flags that protect or open sites and ports, or ignore the proxy labels that covey cannot apply. */
 export function addLabelFlags(command: Command): Command {
   return command
     .option('--protect <site>', "require covey's sign-in at HOST[/PATH] (repeatable)", collectRepeatedOption)
@@ -28,7 +30,8 @@ export function addLabelFlags(command: Command): Command {
       '--ignore-label <name>',
       'serve the sites without this proxy label; "" for none (repeatable)',
       collectRepeatedOption,
-    );
+    )
+    .addOption(openOption());
 }
 
 /** Returns the fields of an `Up` request for these flags. Errors: `invalid`. */
@@ -36,6 +39,7 @@ export function labelChangesOf(flags: LabelFlags): {
   protect?: string[];
   protectFrom?: string[];
   ignoreLabels?: string[];
+  open?: string[];
 } {
   assertProtectFlagsComplete(flags.protect ?? [], flags.protectFrom ?? []);
   const parseTarget = (text: string) => parseProtectedPort(text)?.toString() ?? parseProtectedSite(text);
@@ -43,6 +47,7 @@ export function labelChangesOf(flags: LabelFlags): {
     ...(flags.protect && { protect: flags.protect.map(parseTarget) }),
     ...(flags.protectFrom && { protectFrom: parseClientAddresses(flags.protectFrom) }),
     ...(flags.ignoreLabel && { ignoreLabels: flags.ignoreLabel }),
+    ...(flags.open && { open: parseEntranceNames(flags.open) }),
   };
 }
 

@@ -12,6 +12,7 @@ export interface RouteAndPathChanges {
   protect?: string[];
   protectFrom?: string[];
   ignoreLabels?: string[];
+  open?: string[];
   startFirst?: string[];
 }
 

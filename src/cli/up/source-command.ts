@@ -7,12 +7,13 @@ import { assertSeesLocalFiles } from '../local-files.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { findDeployedApp, loadAppSettings } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import { openOption, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import type { UpFlags } from './up-flags.ts';
 
-type SourceFlags = ConfirmationOptions & Pick<UpFlags, 'branch' | 'path' | 'update' | 'wait' | 'requestId'>;
+type SourceFlags = ConfirmationOptions &
+  Pick<UpFlags, 'branch' | 'path' | 'update' | 'wait' | 'requestId' | 'open'>;
 
 /** Where an app's code comes from. With `--json`, it is printed unchanged. */
 interface ShownSource {
@@ -47,6 +48,7 @@ export function sourceCommand(): Command {
     .option('--branch <name>', 'deploy this branch or tag (default: unchanged)')
     .option('--path <dir>', 'use the compose project in this directory of the source; `.` is the root')
     .option('--update', "run the release's update.sh before starting the app")
+    .addOption(openOption())
     .option('--wait', WAIT_HELP)
     .option('--plan', PLAN_HELP)
     .option('--yes', YES_HELP)
@@ -96,7 +98,17 @@ async function changeSource(
 ): Promise<void> {
   const { branch = '', path = '', update = false, wait = false, yes = false } = flags;
   const requestId = flags.requestId || randomUUID();
-  const request = { app, repo, branch, path, update, wait, requestId, acceptDefaults: yes };
+  const request = {
+    app,
+    repo,
+    branch,
+    path,
+    update,
+    wait,
+    requestId,
+    acceptDefaults: yes,
+    open: flags.open ?? [],
+  };
   await runOperationCommand(command, clusterMethods.ChangeSource, request, {
     ...flags,
     question: 'Deploy the app from this source?',

@@ -7,7 +7,7 @@ import { withFullAppName } from '../call-and-print.ts';
 import { matchName } from '../names/match.ts';
 import { appsInBackups, appsInHistory, listApps, resolveAppName } from '../names/resolve.ts';
 import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
-import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import { APP_HELP, collectRepeatedOption, openOption, PLAN_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 import { terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
 import { askForRestoreTime } from './restore-time.ts';
@@ -73,7 +73,7 @@ export function backupRestoreCommand(): Command {
     .description("restore an app's data, all apps or the cluster data from backups")
     .argument('[app]', `${APP_HELP}; it may be a removed app`)
     .addOption(new Option('--from-backup').default(true).hideHelp());
-  for (const option of backupOptions()) command.addOption(option);
+  for (const option of [...backupOptions(), openOption()]) command.addOption(option);
   return addRestoreOptions(command).addHelpText('after', backupHelp).action(restore);
 }
 
@@ -158,12 +158,20 @@ async function runRestoreInto(
   { app, from }: { app: string; from: string },
   flags: Options,
 ): Promise<void> {
-  const { fromBackup = false, at = '', master = '', wait = false, volume = [], snapshot = [] } = flags;
+  const {
+    fromBackup = false,
+    at = '',
+    master = '',
+    wait = false,
+    volume = [],
+    snapshot = [],
+    open = [],
+  } = flags;
   const request = async (session: CliSession) => {
     const lookup = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
     const source = await resolveAppName(from, session, lookup);
     const target = await resolveTarget(app, source, session);
-    return { app: target, source, volumes: volume, snapshots: snapshot, at, fromBackup, master, wait };
+    return { app: target, source, volumes: volume, snapshots: snapshot, at, fromBackup, master, wait, open };
   };
   await runOperationCommand(command, clusterMethods.RestoreInto, request, {
     ...flags,

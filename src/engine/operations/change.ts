@@ -1,3 +1,4 @@
+import type { AccessChange } from '../../app/entrances/change.ts';
 import { formerNamesEntries } from '../../app/former-names.ts';
 import {
   APP_PREFIX,
@@ -33,6 +34,8 @@ export type RecordChange = RecordUpdate | null | 'unchanged';
 
 export interface RecordUpdate {
   record: AppRecord;
+  /** The basis of the access check. If absent, the record is compared with the app's current one. */
+  access?: AccessChange;
   /** Absent if the app keeps its release. */
   release?: NewRelease;
   /** Set to store the anonymous volumes that the new containers have. */

@@ -18,6 +18,7 @@ import { withClaimsRecheck } from '../claims/recheck.ts';
 import type { EngineContext } from '../context.ts';
 import type { Action, Plan, Step } from '../plan.ts';
 import { createdSnapshotsOf, runAndReportStep, runPlan, sentBytesOf, stepWarningsOf } from '../runner.ts';
+import { checkAccess } from './access-check.ts';
 import { findUnnamedVolumes, type RecordChange, recordUpdateOf } from './change.ts';
 import { conversionConsentError } from './conversion-consent.ts';
 import { createCoordinator } from './coordinate.ts';
@@ -48,6 +49,7 @@ export interface AppOperation {
   /** See `OperationRequest`. */
   discardsWrites?: boolean | undefined;
   refusesDataRisks?: boolean | undefined;
+  opens?: readonly string[] | undefined;
   /** The requester, as stored in the record. Absent if no user requested the operation. */
   caller?: OperationRequest['caller'] | undefined;
   /** Set if the requester is a tenant. */
@@ -167,6 +169,7 @@ async function runWithLocks(
       hasWaited: own.hasWaited,
       discardsWrites: request.discardsWrites,
       refusesDataRisks: request.refusesDataRisks || deployScope !== undefined,
+      opens: request.opens,
       caller: request.caller,
       tenant,
       deployScope,
@@ -184,28 +187,28 @@ async function runWithLocks(
         emit({ outcome: { app, deployId, generation, elapsedMs: 0, silentNodes: [], snapshots: [] } }),
       execute: async (plan, existing, change, deployId) => {
         const placement = placementOf(existing, change);
+        const update = recordUpdateOf(change);
+        const view = ifAvailable(deps.memory.view);
+        const access = update && checkAccess(request, existing?.record, update, view);
         const { accepted, open } = splitAcceptedWarnings(
-          [
-            ...plan.warnings,
-            ...linkWarnings(plan, recordUpdateOf(change)?.record, ifAvailable(deps.memory.view)),
-          ],
+          [...plan.warnings, ...linkWarnings(plan, update?.record, view)],
           existing?.record.accepted_warnings?.plan ?? [],
           { isMove: placement.from?.master !== placement.to?.master },
         );
         const riskError = deployScope
           ? deployScopeError(plan, existing, change)
           : request.refusesDataRisks && dataRiskError(plan, existing);
-        const refusal = riskError || conversionConsentError(plan, request);
+        const refusal = riskError || access?.error || conversionConsentError(plan, request);
         if (refusal) {
           for (const prepared of journal.prepared()) await undoPrepared(prepared);
           throw refusal;
         }
-        emitPlan(emit, { ...plan, warnings: open }, accepted);
+        emitPlan(emit, { ...plan, warnings: open, ...(access && { entrances: access.entrances }) }, accepted);
         if (dryRun) return;
         log.plan(plan, placement);
         const unlock = async () => source?.lock.release();
         const commitInput = { app, requestId, lock, existing, change, destroyed };
-        const { claims, unnamed, rename } = recordUpdateOf(change) ?? {};
+        const { claims, unnamed, rename } = update ?? {};
         const performer = claims ? withClaimsRecheck(remote, deps.kv, claims) : remote;
         const coordinator = createCoordinator(deps, { ...commitInput, performer, journal, unlock });
         const { warnings, results } = await runPlan(plan, {

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type Delegator, delegatorOf } from '../../access/delegation.ts';
 import type { DeployScope } from '../../access/deploy-token.ts';
 import type { Tenant } from '../../access/people.ts';
+import { parseEntranceNames } from '../../app/entrances/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import type { OperationName } from '../plan.ts';
@@ -35,6 +36,8 @@ export interface OperationRequest {
   discardsWrites?: boolean;
   /** The app may show the maintenance page while the data of its databases is converted. */
   convertsDatabases?: boolean;
+  /** The entrances that the request opens on purpose, by name. See `checkAccess`. */
+  opens?: readonly string[];
   /** Fails with the reason `data-risk` instead of running a plan that drops data or ends its protection. */
   refusesDataRisks?: boolean;
   /** Pending undos on the master do not block this operation. See `recoverOperation`. */
@@ -62,7 +65,7 @@ export function requestIdOf(requestId: string): string {
 
 /**
  * Returns the fields that the requests of all callers have in common.
- * @throws CoveyError `invalid` if the request ID is not valid
+ * @throws CoveyError `invalid` if the request ID or the name of an entrance is not valid
  */
 export function commonRequestFields(
   { caller, signal }: CallContext,
@@ -72,12 +75,14 @@ export function commonRequestFields(
     planOnly,
     discardWrites,
     convertDatabases,
+    open = [],
   }: {
     requestId?: string;
     wait: boolean;
     planOnly: boolean;
     discardWrites?: boolean;
     convertDatabases?: boolean;
+    open?: readonly string[];
   },
   emit: EmitProgress,
 ): Pick<
@@ -91,6 +96,7 @@ export function commonRequestFields(
   | 'dryRun'
   | 'discardsWrites'
   | 'convertsDatabases'
+  | 'opens'
   | 'signal'
   | 'emit'
 > {
@@ -105,6 +111,7 @@ export function commonRequestFields(
     ...(deployScope && { deployScope }),
     ...(discardWrites && !deployScope && { discardsWrites: true }),
     ...(convertDatabases && !deployScope && { convertsDatabases: true }),
+    ...(open.length > 0 && !deployScope && { opens: parseEntranceNames(open) }),
     signal,
     emit,
   };

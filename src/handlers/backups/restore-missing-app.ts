@@ -18,7 +18,7 @@ import { createWarning, readWarnings, warningProgress } from '../../lib/warnings
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/index.ts';
-import { missingAddressListWarnings, restoredProtection } from '../routes/index.ts';
+import { missingAddressListWarnings, restoredAccess } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
@@ -26,7 +26,7 @@ import { describeRestoredApp, originFieldsOf } from './restored-app.ts';
 
 type MissingAppRequest = Pick<
   RestoreRequest__Output,
-  'app' | 'to' | 'volumes' | 'master' | 'wait' | 'planOnly'
+  'app' | 'to' | 'volumes' | 'master' | 'wait' | 'planOnly' | 'open'
 >;
 
 /**
@@ -95,10 +95,10 @@ export async function createAppFromBackup(
             defaultHost,
           });
           warn([...warnings, ...(await missingAddressListWarnings(deps.kv, record, operation.signal))]);
+          const original = records.readable.find(({ name }) => name === backup.app);
           return {
             ...described,
-            protection: restoredProtection(record, hasOtherName),
-            portProtection: record.port_protection,
+            ...restoredAccess(record, original?.record, hasOtherName),
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
             goal: record.protection_goal,
             images: backupImages,

@@ -85,7 +85,7 @@ export async function* restoreBackupVolumes(
       await downloadBackup(deps, { node: record.master, backup, pairs }, call.signal, emit);
     });
   const peer = planOnly ? withBackupContents(deps.peer, { snapshots, images: [] }) : deps.peer;
-  const selection = { fromBackup: false, at: '', volumes: [], snapshots, master: '' };
+  const selection = { fromBackup: false, at: '', volumes: [], snapshots, master: '', open: [] };
   yield* restoreSnapshotsHandler({ ...deps, peer })({ app, to, wait, planOnly, ...selection }, call);
 }
 

@@ -1,3 +1,5 @@
+import { isPublishedAs, singlePortsOf } from '../../app/entrances/access.ts';
+import { routesOf } from '../../app/entrances/record-routes.ts';
 import {
   findAppOfSource,
   type Identity,
@@ -11,7 +13,6 @@ import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { domainAddress } from '../../app/settings/domain.ts';
-import { proxiedPortsIn } from '../../app/settings/routes/ports.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
 import { withSeparateStorage } from '../../engine/claims/shared-storage.ts';
@@ -120,11 +121,15 @@ function withoutTakenAddresses(
   const originalExists = records.readable.some(({ name }) => name === backup.app);
   const others = records.readable.map((each) => each.record);
   const usedAddresses = others.flatMap((other) => other.settings?.domains.map(domainAddress) ?? []);
-  const usedPorts = others.flatMap((other) => proxiedPortsIn(Object.keys(other.haproxy)));
+  const usedPorts = others.flatMap((other) => routesOf(other).ports.filter((route) => route.is_proxied));
   // The domain under the base domain contains the original's name, so a copy gets its own.
   const chosen = settings.domains.filter(({ optional }) => !optional || backup.app === app);
   const taken = chosen.filter((domain) => originalExists || usedAddresses.includes(domainAddress(domain)));
-  const ports = proxiedPortsIn(Object.keys(record.haproxy)).filter((port) => usedPorts.includes(port));
+  const ports = routesOf(record)
+    .ports.filter(({ kind, is_proxied: isProxied }) => kind === 'port' && isProxied)
+    .flatMap(singlePortsOf)
+    .map(({ published }) => published)
+    .filter((port) => usedPorts.some((route) => isPublishedAs(route, port)));
   const domains = chosen.filter((domain) => !taken.includes(domain));
   // A service may publish the proxy's own ports only if the app has a domain.
   const losesAllDomains = settings.domains.length > 0 && domains.length === 0 && defaultHost === undefined;

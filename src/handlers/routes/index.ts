@@ -1,8 +1,4 @@
 export { isAssignedAddress } from './bind-addresses.ts';
 export { missingAddressListWarnings } from './site-protection/address-rules.ts';
-export {
-  previewProtection,
-  restoredProtection,
-  withRequestedProtection,
-} from './site-protection/deploys.ts';
+export { previewProtection, restoredAccess } from './site-protection/copies.ts';
 export { assertServesProtected, protectionWithRequested } from './site-protection/up-rules.ts';

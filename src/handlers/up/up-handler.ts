@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Tenant } from '../../access/people.ts';
 import { namedAppSource, normaliseRepo } from '../../app/identity.ts';
+import { parseProtectedPort } from '../../app/protection.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
 import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
@@ -73,7 +74,7 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
       // The CLI of 0.3.0 sends `--yes` only as `accept_defaults`.
       const discardWrites = request.discardWrites || request.acceptDefaults;
       const baseRequest = {
-        ...commonRequestFields(call, { ...request, discardWrites }, emit),
+        ...commonRequestFields(call, { ...request, discardWrites, open: openedBy(request) }, emit),
         refusesDataRisks: request.refuseDataRisks,
       };
       const records = await loadRecords(deps.kv, call.signal);
@@ -113,6 +114,12 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
     });
 }
 
+/** A port that a request publishes, or for which it sets an allowlist, is opened on purpose. */
+const openedBy = ({ open, publish, protect }: UpRequest): string[] => [
+  ...open,
+  ...[...publish, ...protect.flatMap((entry) => parseProtectedPort(entry) ?? [])].map(String),
+];
+
 async function withDefaultBranch(
   { git }: UpDeps,
   request: UpRequest,
@@ -132,7 +139,7 @@ async function changesOnlyProtection(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (request.requestId === record.replica_request_id) return true;
-  if (request.protect.length > 0 || request.forceRecreate) return false;
+  if (request.protect.length > 0 || request.open.length > 0 || request.forceRecreate) return false;
   if (request.rehearsal || request.rehearsalId) return false;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
   if (spec.stopped !== undefined) return false;

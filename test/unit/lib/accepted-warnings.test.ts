@@ -6,7 +6,7 @@ import {
 } from '../../../src/lib/accepted-warnings.ts';
 import { createWarning } from '../../../src/lib/warnings.ts';
 
-const openPort = (port: number) => createWarning('database-port-open', { message: `Port ${port} is open.` });
+const openPort = (port: number) => createWarning('port-forwarded', { message: `Port ${port} is open.` });
 const staysBehind = createWarning('data-not-replicated', { subject: 'media', message: 'It stays behind.' });
 const removed = createWarning('volume-removed', { volume: 'shop_data', message: 'It is removed.' });
 

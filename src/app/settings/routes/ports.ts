@@ -10,7 +10,6 @@ import {
 } from '../../compose/model.ts';
 import type { ServiceRoutes } from '../../definition/service-routes.ts';
 import type { SummaryPort } from '../summary.ts';
-import { isDatabasePort, isPrivateStore } from './known-images.ts';
 import { portInText } from './proxy-labels.ts';
 import { isStartedService } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
@@ -227,14 +226,6 @@ function addRange(plan: PortPlan, range: PortRange, service: ProjectService): vo
       }),
     );
   if (reach !== 'every-node') return;
-  if (isDatabasePort(containerPortOf(first)) || isPrivateStore(service.image))
-    plan.warnings.push(
-      createWarning('database-port-open', {
-        subject,
-        message: `Port ${published} of service ${name} seems to be a database port, and is open on every node.`,
-        fix: `The app's services do not need it. To close it, add \`--unpublish ${start}\`.`,
-      }),
-    );
   if (!isMultiNode(service)) for (const port of ports) addProxiedPort(plan, name, port);
 }
 

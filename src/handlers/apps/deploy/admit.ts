@@ -13,8 +13,8 @@ import {
 } from '../../../engine/claims/conflicts.ts';
 import { resolveFileServers } from '../../../engine/claims/file-servers.ts';
 import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
-import { withRequestedProtection } from '../../routes/index.ts';
 import { checkOwnerQuotas } from '../../tenants/index.ts';
+import { admitAccess } from './access.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
 import type {
@@ -67,10 +67,10 @@ export async function admitRelease(
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
-  const record = withRequestedProtection(deploy, next);
+  const { record, access } = admitAccess(deps, deploy, next);
   if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
   const architectureWarnings = await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
-  return { ...deploy, record, quotaWarnings, architectureWarnings };
+  return { ...deploy, record, access, quotaWarnings, architectureWarnings };
 }
 
 /** Checks that the record claims nothing of another app. */

@@ -79,7 +79,12 @@ export function rollbackSettings(
 ): { settings: AppSettings | null; volumes: string[] } {
   const { settings, volumes } = target.record;
   if (!current.settings) return { settings: settings ?? null, volumes };
-  if (settings) return { settings: withLaterDataPaths(settings, current.settings), volumes };
+  if (settings) {
+    // A closed port stays closed, also if the target's compose file gives it another meaning.
+    const unpublished = [...new Set([...settings.unpublished, ...current.settings.unpublished])];
+    const closed = { ...settings, unpublished: unpublished.toSorted((a, b) => a - b) };
+    return { settings: withLaterDataPaths(closed, current.settings), volumes };
+  }
   const later = releases.slice(releases.indexOf(target) + 1).map(({ record }) => record);
   const adoption = later.find((record) => record.settings) ?? current;
   const { paths, image_volumes: imageVolumes } = adoption.settings ?? current.settings;

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { withOpenedPorts } from '../../../app/entrances/safe-settings.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { previewCodeSourceOf } from '../../../app/preview.ts';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
@@ -12,6 +13,7 @@ import { assertNoPendingRename } from '../../../engine/operations/pending-rename
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { appWithOwnerOf } from '../../tenants/index.ts';
 import { withKeptRelease, withOriginalSecrets } from '../rehearsal/kept-rehearsal.ts';
+import { withClosedEntrances } from './access.ts';
 import { admitPlacement, admitRelease, admitWitnesses, assertVolumesPresent } from './admit.ts';
 import { settingsOfDeploy } from './adoption.ts';
 import { prepareFailover } from './failover.ts';
@@ -121,15 +123,21 @@ async function prepareDeploy(
   const first = await fetchRelease(deps, requested);
   fetched.onCommit(first.commit);
   let release = await inspect(first);
-  const renamed = withPrefixedNewHosts(requested, release.record);
-  if (renamed) release = await inspect(await fetchRelease(deps, renamed));
+  // Some settings depend on the release, which is then fetched again with them.
+  let current = requested;
+  let adjusted = withPrefixedNewHosts(current, release.record) ?? withClosedEntrances(current, release);
+  while (adjusted) {
+    current = adjusted;
+    release = await inspect(await fetchRelease(deps, current));
+    adjusted = withClosedEntrances(current, release);
+  }
   const nodes = await reconsiderNodes(deps, release);
   if (nodes?.master === spec.master)
-    release = await admitRelease(deps, { ...release, spec: { ...spec, ...nodes } });
+    release = await admitRelease(deps, { ...release, spec: { ...current.spec, ...nodes } });
   else if (nodes) {
     await operation.forget(spec.master, 'fetch', fetch);
     fetched.master = nodes.master;
-    release = await inspect(await fetchRelease(deps, { ...requested, spec: { ...spec, ...nodes } }));
+    release = await inspect(await fetchRelease(deps, { ...current, spec: { ...current.spec, ...nodes } }));
   }
   const admitted = await place(release);
   fetched.imagesAction = imageVolumesAction(admitted);
@@ -155,7 +163,8 @@ export async function resolveDeployRequest(
     throw new CoveyError('conflict', `${app} would share the compose project ${project} with another app.`, {
       hint: 'Choose a name that differs in its lowercase letters or digits, or destroy the other app.',
     });
-  const settings = await settingsOfDeploy(operation, spec, existing?.record);
+  const stored = await settingsOfDeploy(operation, spec, existing?.record);
+  const settings = stored && withOpenedPorts(stored, operation.opens);
   const owned = appWithOwnerOf({ existing, records, spec });
   const owner = owned ? owned.record.owner : tenant?.name;
   const releaseSettings = releaseSettingsOf(app, {

@@ -157,6 +157,7 @@ async function releaseWarnings(deps: DeployDeps, deploy: GatheredDeploy): Promis
     ...(existing && spec.target
       ? await rolledBackSettingWarnings(createAppVariables(deps), existing, record, signal)
       : []),
+    ...(deploy.keptClosed ?? []),
     ...deploy.quotaWarnings,
     ...deploy.claimWarnings,
     ...deploy.architectureWarnings,
@@ -183,6 +184,7 @@ function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployP
       ...conversionsField(record, { volumes: converted, target: input.target?.record }),
       ...deploy.spec.recordFields?.(record, plan),
     },
+    access: deploy.access,
     release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
     unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
     ...(owner &&

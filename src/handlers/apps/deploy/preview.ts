@@ -22,6 +22,8 @@ import type { DeployDeps, ReleaseSpec, RequestedDeploy } from './stages.ts';
 /** `rehearsalId` is that of the deploy. It is empty unless the preview keeps a rehearsal. */
 type RequestedPreview = PreviewRequest & Pick<DeployRequest, 'rehearsalId'>;
 
+const BY_DEFAULT = { access: '', password: '' };
+
 interface PreviewTarget {
   records: AppRecords;
   identity: Identity;
@@ -67,11 +69,10 @@ export async function resolvePreview(
   const { identity, existing, operation, by } = options;
   const { original, preview } = describeRequestedPreview(requested, { ...options, tenant: operation.tenant });
   if (preview.rehearsal) {
-    const signIn = { access: 'sign-in', password: '' };
     return {
       ...(await releaseToKeep(deps, original, preview.rehearsal, operation.signal)),
       preview,
-      protection: await previewProtection(operation, signIn, { original, existing }),
+      ...(await previewProtection(operation, BY_DEFAULT, { original, existing, isRehearsal: true })),
       copyOf: await dataToCopy(deps, operation, original),
     };
   }
@@ -81,7 +82,7 @@ export async function resolvePreview(
     ? existing.record.settings
     : await inheritedSettings(deps, operation, { original, branch: identity.branch, by });
   const copyOf = requested.copyData && !existing ? await dataToCopy(deps, operation, original) : undefined;
-  const spec = { preview, protection, copyOf };
+  const spec = { preview, ...protection, copyOf };
   if (settings && requested.upload) return { ...spec, ...uploadedRelease(settings, requested) };
   return existing ? spec : { ...spec, settings };
 }

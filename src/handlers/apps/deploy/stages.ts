@@ -1,5 +1,6 @@
 import type { TenantView } from '../../../access/tenant-view.ts';
 import type { ClaimContext } from '../../../app/claims.ts';
+import type { AccessChange } from '../../../app/entrances/change.ts';
 import type { Identity } from '../../../app/identity.ts';
 import type { PreviewSettings } from '../../../app/preview.ts';
 import type { AppRecord } from '../../../app/record.ts';
@@ -65,6 +66,11 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   protection?: AppRecord['protection'];
   /** The same for its ports. */
   portProtection?: AppRecord['port_protection'];
+  /**
+   * For an app that is made from another record, such as a preview or a restored backup: that record. The
+   * app admits no client that it does not. See `AccessRequest`.
+   */
+  original?: { record: AppRecord; isCopy: boolean; isReplay?: boolean };
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
   /** Stops the app in this deploy, or starts it if null. If absent, it stays stopped or running. */
@@ -111,6 +117,8 @@ export interface RequestedDeploy extends LockedAppState {
   members: readonly (Member & { witness?: boolean })[];
   /** The release's settings. Undefined if the app has none. */
   settings: AppSettings | undefined;
+  /** Describes the ports and domains that covey has closed in these settings. */
+  keptClosed?: readonly Problem[];
   /** The app's current record. Undefined for a new app. */
   old: AppRecord | undefined;
   /** The readable records of all other apps. */
@@ -147,6 +155,7 @@ export interface InspectedDeploy extends FetchedDeploy {
 export interface AdmittedDeploy extends InspectedDeploy {
   /** The record to commit. */
   record: AppRecord;
+  access: AccessChange;
   quotaWarnings: readonly Problem[];
   architectureWarnings: readonly Problem[];
 }

@@ -1,39 +1,18 @@
-import type { PublishedPort } from '../../../app/definition/host-needs.ts';
-import type { PortProtectionRule } from '../../../app/protection.ts';
-import type { AppRecord } from '../../../app/record.ts';
-import { CoveyError, unlessInvalid } from '../../../lib/errors.ts';
-import type { Problem } from '../../../lib/problem.ts';
-import { createWarning } from '../../../lib/warnings.ts';
-import { readHaproxy } from '../../../render/haproxy/definition.ts';
+// A rule for a port belongs to the container's port, so it applies to each port of the nodes that leads there.
 import {
-  boundPortRanges,
-  hasDirectNodeConnections,
-  type PortScope,
-  portScopeOf,
-} from '../../../render/haproxy/port-access.ts';
-import type { HaproxyBackend, HaproxyDefinition } from '../../../render/haproxy/sections.ts';
-import { haproxyDefaults } from '../../../render/haproxy/settings.ts';
+  accessOf,
+  isClosedRoute,
+  isPublishedAs,
+  leadsTo,
+  singlePortsOf,
+  targetsOfPort,
+} from '../../../app/entrances/access.ts';
+import { withBoundRules } from '../../../app/entrances/binding.ts';
+import type { PortProtectionRule } from '../../../app/protection.ts';
+import type { AppRecord, NamedRecord } from '../../../app/record.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 
 const MAX_PORT_RULES = 100;
-
-/** An invalid definition is in quarantine, which status reports. */
-const definitionOf = ({ haproxy }: AppRecord): HaproxyDefinition =>
-  unlessInvalid(() => readHaproxy(haproxy)) ?? {};
-
-const serviceOf = ({ ct }: AppRecord, backend: HaproxyBackend): string | undefined =>
-  Object.keys(ct).find((service) => ct[service] === backend.ct);
-
-/** Returns undefined unless all clients of the port pass through HAProxy. */
-function enforcedScopeOf(record: AppRecord, port: number): PortScope | undefined {
-  const scope = portScopeOf(definitionOf(record), port);
-  // A service that runs on several nodes opens its `peer_port` itself.
-  const isSpread = scope?.backends.some(({ backend }) =>
-    record.balanced?.ports?.includes(serviceOf(record, backend) ?? ''),
-  );
-  return isSpread ? undefined : scope;
-}
-
-export const isLoopbackPort = ({ address }: PublishedPort): boolean => /^(?:127\.|::1$)/.test(address);
 
 /** Returns the rules with `rule`, which replaces one for the same port. Errors: `refused`. */
 export function withPortRule(
@@ -52,100 +31,58 @@ export function withPortRule(
   );
 }
 
-/** @throws CoveyError `refused` if the port's clients do not pass through HAProxy */
-export function assertProtectablePort(app: string, record: AppRecord, port: number): void {
-  if (enforcedScopeOf(record, port)) return;
-  throw new CoveyError(
-    'refused',
-    `Cannot protect port ${port} of ${app}: the port is not open, or its clients do not pass through HAProxy.`,
-    {
-      hint: 'covey protects the TCP ports that `covey up` opens on every node, and the frontends in HAPROXY. Use a firewall for the ports that Docker or the host network opens, also those of multi-node services.',
-    },
+/** Returns the port, and the other ports that lead to the same container's port or have a rule for it. */
+export function portsLike(record: AppRecord, port: number): number[] {
+  const { routes, portRules } = withBoundRules(accessOf(record));
+  const targets = portRules.find((rule) => rule.port === port)?.targets ?? targetsOfPort(routes, port);
+  const routed = routes.ports
+    .filter((route) => route.is_proxied)
+    .flatMap(singlePortsOf)
+    .filter((route) => targets.some((each) => leadsTo(route, each)));
+  const ruled = portRules.filter((rule) =>
+    rule.targets?.some((one) =>
+      targets.some((other) => one.service === other.service && one.port === other.port),
+    ),
   );
+  return [...new Set([port, ...routed.map(({ published }) => published), ...ruled.map((rule) => rule.port)])];
 }
 
-/** Returns the names of the HAPROXY entries with a port that no rule covers, or without an own frontend. */
-export function unprotectedEntriesOf(record: AppRecord): string[] {
-  const definition = definitionOf(record);
-  const covered = new Set(
-    (record.port_protection ?? []).flatMap(({ port }) => enforcedScopeOf(record, port)?.ports ?? []),
-  );
-  const isCovered = ([first, last]: readonly [number, number]) =>
-    [...covered].filter((port) => first <= port && port <= last).length === last - first + 1;
-  return Object.keys(record.haproxy).filter((key) => {
-    const entry = definition[key];
-    return !entry?.frontend || !boundPortRanges(entry).every(isCovered);
+/**
+ * Returns the record in which a port admits only these clients, or all clients if there are none.
+ * @throws CoveyError `not-found` if there is no rule to remove, and the errors of `assertProtectablePort`
+ */
+export function withPortAccess({ name: app, record }: NamedRecord, port: number, from: string[]): AppRecord {
+  const rules = record.port_protection ?? [];
+  const ports = portsLike(record, port);
+  if (from.length > 0) {
+    assertProtectablePort(app, record, port);
+    const changed = ports.reduce((all, each) => {
+      const current = all.find((rule) => rule.port === each);
+      return withPortRule(app, all, { ...current, port: each, from });
+    }, rules);
+    return { ...record, port_protection: changed };
+  }
+  if (rules.some((rule) => rule.port === port))
+    return { ...record, port_protection: rules.filter((rule) => !ports.includes(rule.port)) };
+  throw new CoveyError('not-found', `${app} has no protected port ${port}.`, {
+    hint: `Run \`covey domain list ${app}\` to list the protected sites and ports.`,
   });
 }
 
 /**
- * Rejects a release that opens a protected port in a way that its rule does not cover.
- * @param published the ports that the new release opens without HAProxy
- * @throws CoveyError `refused`
+ * A closed port can get its rule before it is published.
+ * @throws CoveyError `refused` if the port's clients do not pass through HAProxy
  */
-export function assertPortsStayProtected(
-  app: string,
-  { old, next, published }: { old: AppRecord; next: AppRecord; published: readonly PublishedPort[] },
-): void {
-  const targetsOf = (record: AppRecord, backends: readonly HaproxyBackend[]) =>
-    backends.map((backend) => `${serviceOf(record, backend)}:${backend.port}`);
-  const openTargetsOf = (record: AppRecord) =>
-    unprotectedEntriesOf(record).flatMap((key) =>
-      targetsOf(record, definitionOf(record)[key]?.backends ?? []),
-    );
-  for (const { port } of next.port_protection ?? []) {
-    const before = enforcedScopeOf(old, port);
-    if (before === undefined || enforcedScopeOf(next, port)) continue;
-    const isPublished = published.some(
-      (each) => each.protocol === 'tcp' && each.from <= port && port <= each.to && !isLoopbackPort(each),
-    );
-    const backends = before.backends.map(({ backend }) => backend);
-    const isReopened = targetsOf(old, backends).some(
-      (target) => openTargetsOf(next).includes(target) && !openTargetsOf(old).includes(target),
-    );
-    if (!isPublished && !isReopened) continue;
-    const cause = isPublished
-      ? 'its clients would no longer pass through HAProxy'
-      : 'the service has another port number';
-    const protecting = isPublished
-      ? 'Let HAProxy forward the port, as before.'
-      : 'Add `--protect PORT --protect-from ADDRESS` to `covey up` for the new port.';
-    throw new CoveyError(
-      'refused',
-      `The release would open the protected port ${port} of ${app} to everyone, because ${cause}.`,
-      {
-        hint: `${protecting} To give up the protection, run \`covey domain unprotect ${app} ${port}\` first.`,
-      },
-    );
-  }
-}
-
-/** Returns warnings about the rules that cover more or fewer clients than their port suggests. */
-export function portRuleWarnings(record: AppRecord): Problem[] {
-  return (record.port_protection ?? []).flatMap(({ port }) => {
-    const subject = String(port);
-    const scope = enforcedScopeOf(record, port);
-    if (scope === undefined)
-      return createWarning('protection-scope', {
-        subject,
-        message: `The protection of port ${port} has no effect, because HAProxy does not open that port for this release.`,
-        fix: `If the port stays closed, run \`covey domain unprotect APP ${port}\`.`,
-      });
-    const peerPorts = scope.ports.slice(1).join(', ');
-    const wider = createWarning('protection-scope', {
-      subject,
-      message: `The protection of port ${port} also applies to ${peerPorts}, the \`peer_port\` of its frontend.`,
-      fix: 'If other clients need that port, give it its own frontend in HAPROXY.',
-    });
-    const nodes = createWarning('protection-bypassed', {
-      subject,
-      message: `Port ${port} also admits the other nodes and their containers, because its backend has health checks or is not encrypted between the nodes.`,
-      fix: 'To admit only the listed clients, remove `check` or the option that prevents the encryption from HAPROXY.',
-    });
-    const app = { master: record.master, ip: record.ip };
-    return [
-      ...(peerPorts ? [wider] : []),
-      ...(hasDirectNodeConnections(app, scope, haproxyDefaults) ? [nodes] : []),
-    ];
-  });
+export function assertProtectablePort(app: string, record: AppRecord, port: number): void {
+  const routes = accessOf(record).routes.ports.filter(
+    (each) => each.protocol === 'tcp' && isPublishedAs(each, port),
+  );
+  if (routes.some((route) => route.is_proxied) || (routes.length > 0 && routes.every(isClosedRoute))) return;
+  throw new CoveyError(
+    'refused',
+    `Cannot protect port ${port} of ${app}: the app does not have that port, or its clients do not pass through HAProxy.`,
+    {
+      hint: 'covey protects the TCP ports that `covey up` opens on every node, and the frontends in HAPROXY. Use a firewall for the ports that Docker or the host network opens, also those of multi-node services.',
+    },
+  );
 }

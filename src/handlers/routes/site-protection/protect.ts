@@ -21,9 +21,10 @@ import { createWarning } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { assertAddressListsUsable } from './address-rules.ts';
-import { assertProtectablePort, withPortRule } from './port-rules.ts';
+import { withPortAccess } from './port-rules.ts';
 import { requestedProtectionRule, withProtectionRule } from './protection-rules.ts';
 import { replacedRuleWarnings } from './replaced-rules.ts';
+import { ruleChangeOf } from './rule-change.ts';
 import { protectionWarnings } from './warnings.ts';
 
 /** Handles `Protect`. It commits a record that differs only in `protection` or `port_protection`. */
@@ -56,7 +57,12 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
             ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
           ];
           const plan = { app, operation: kind, steps: steps.list, warnings } as const;
-          await operation.execute(plan, existing, { record }, record.deploy_id ?? '');
+          await operation.execute(
+            plan,
+            existing,
+            ruleChangeOf(existing.record, record),
+            record.deploy_id ?? '',
+          );
         },
       );
       if (rule && !request.planOnly) await assertInEffect(deps, app, call.signal);
@@ -94,17 +100,6 @@ function withSiteAccess(
   if (record.trial?.rehearsal && !protection.some((each) => each.site === EVERY_SITE))
     throw keptRehearsalError(app);
   return { ...record, protection };
-}
-
-/** Returns the record in which the port admits only these clients, or all clients if there are none. */
-function withPortAccess({ name: app, record }: NamedRecord, port: number, from: string[]): AppRecord {
-  const rules = record.port_protection ?? [];
-  if (from.length > 0) {
-    assertProtectablePort(app, record, port);
-    return { ...record, port_protection: withPortRule(app, rules, { port, from }) };
-  }
-  if (!rules.some((rule) => rule.port === port)) throw notProtectedError(app, `port ${port}`);
-  return { ...record, port_protection: rules.filter((rule) => rule.port !== port) };
 }
 
 const INSECURE_WARNING = createWarning('protection-bypassed', {

@@ -127,7 +127,12 @@ describe('an app that is created from the backup of another app', () => {
     ...deployed,
     repo_url: 'covey://apps/shop',
     branch: 'covey-up',
-    haproxy: { 'shop-port-2222': {} },
+    haproxy: {
+      'shop-port-2222': {
+        frontend: { mode: 'tcp', bind: ['*:2222'] },
+        backends: [{ name: 'shop-port-2222', ct: 'shop-git-1', port: 22, peer_port: 2222 }],
+      },
+    },
     settings: { domains: [{ host: 'shop.base', optional: true }, { host: 'shop.example.com' }] },
   });
   const create = (record: typeof deployed, exists: boolean) =>

@@ -158,6 +158,8 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     requestId: '',
     protect: [],
     protectFrom: [],
+    open: [],
+    publish: [],
   };
   return {
     kv,

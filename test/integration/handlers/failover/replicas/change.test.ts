@@ -128,7 +128,10 @@ describe('Up', () => {
   const up = ({ deps, app }: TestCluster, request: object) => {
     const upDeps = { ...deps, git: { resolve: async () => COMMIT } } as unknown as UpDeps;
     return Array.fromAsync(
-      upHandler(upDeps)({ ...FLAGS, protect: [], protectFrom: [], app, ...request } as never, call),
+      upHandler(upDeps)(
+        { ...FLAGS, protect: [], protectFrom: [], open: [], publish: [], app, ...request } as never,
+        call,
+      ),
     );
   };
 

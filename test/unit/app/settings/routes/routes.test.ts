@@ -230,12 +230,6 @@ describe('a published port', () => {
     expect(summary.problems).toEqual([expect.stringContaining(problem)]);
     expect(release).toBeDefined();
   });
-
-  it('of a database gets a warning in the release', () => {
-    expect(routeApp({ db: publish('5433:5432') }).release?.warnings).toEqual([
-      expect.stringMatching(/^Port 5433 of service db seems to be a database port.*`--unpublish 5433`/s),
-    ]);
-  });
 });
 
 describe('networks', () => {

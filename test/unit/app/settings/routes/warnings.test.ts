@@ -54,7 +54,6 @@ describe('a published port', () => {
     ['eclipse-mosquitto:2', ['1883:1883', '9001:9001'], []],
     ['nats', ['4222:4222'], []],
     ['linuxserver/openssh-server', ['2222:2222'], []],
-    ['redis', ['7000:7000'], ['database-port-open']],
     ['boky/postfix', ['25:25', '587:587'], ['client-address-hidden']],
     ['example/mail', ['25:10025'], ['client-address-hidden']],
     ['example/mail', ['127.0.0.1:25:25'], []],

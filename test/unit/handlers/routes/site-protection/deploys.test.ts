@@ -4,9 +4,8 @@ import { parseRecord } from '../../../../../src/app/record.ts';
 import { missingAddressListWarnings } from '../../../../../src/handlers/routes/site-protection/address-rules.ts';
 import {
   previewProtection,
-  restoredProtection,
-  withRequestedProtection,
-} from '../../../../../src/handlers/routes/site-protection/deploys.ts';
+  restoredAccess,
+} from '../../../../../src/handlers/routes/site-protection/copies.ts';
 import { protectionWithRequested } from '../../../../../src/handlers/routes/site-protection/up-rules.ts';
 import { protectionWarnings } from '../../../../../src/handlers/routes/site-protection/warnings.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
@@ -19,7 +18,14 @@ const protectedApp = { protection: [rule] };
 
 test.each<[string, object, object | undefined, string, number | undefined, boolean]>([
   ['a new preview of an app with settings', { settings: {} }, undefined, '', 1, false],
-  ['a new preview of a protected app', protectedApp, undefined, '', 1, false],
+  [
+    'a new preview of an app with a private host',
+    { protection: [{ ...rule, site: 'a.com' }] },
+    undefined,
+    '',
+    1,
+    false,
+  ],
   ['a new preview of another app', {}, undefined, '', 0, true],
   ['a preview that opts in', {}, undefined, 'sign-in', 1, false],
   ['a preview that opts out', { settings: {} }, protectedApp, 'public', 0, true],
@@ -29,7 +35,7 @@ test.each<[string, object, object | undefined, string, number | undefined, boole
   '%s gets its rules, and a warning if it is public',
   async (_, original, existing, access, count, warns) => {
     const messages: object[] = [];
-    const rules = await previewProtection(
+    const { protection: rules } = await previewProtection(
       { app: 'preview', emit: (message) => void messages.push(message) },
       { access, password: '' },
       { original: named(original), existing: existing && named(existing) },
@@ -45,51 +51,30 @@ test('an app that is being imported has no previews', () => {
   expect(describe).toThrow('its import has not finished');
 });
 
-test('a deploy carries over the rules, unless the request has its own', () => {
-  const deploy = (spec: object, fields: object) =>
-    withRequestedProtection(
-      { operation: { app: 'shop', emit: () => undefined }, spec, release: {} },
-      recordWith(fields),
-    );
-  expect(deploy({}, protectedApp).protection).toEqual([rule]);
-  expect(deploy({ protection: [] }, protectedApp)).not.toHaveProperty('protection');
-});
-
 test('a copy of an app with one protected host is protected on all of its hosts', () => {
   const record = recordWith({ protection: [{ ...rule, site: 'shop.com' }] });
-  expect(restoredProtection(record, false)).toEqual(record.protection);
-  expect(restoredProtection(record, true).map(({ site }) => site)).toEqual(['shop.com', '*']);
-  expect(restoredProtection(recordWith({}), true)).toEqual([]);
+  const sitesOf = (saved, hasOtherName) =>
+    restoredAccess(saved, undefined, hasOtherName).protection.map(({ site }) => site);
+  expect(sitesOf(record, false)).toEqual(['shop.com']);
+  expect(sitesOf(record, true)).toEqual(['shop.com', '*']);
+  expect(sitesOf(recordWith({}), true)).toEqual([]);
 });
 
-test('ports that bypass Caddy and hosts without HTTPS are reported for a protected app', () => {
-  const fields = { urls: 'http://a.com,http://b.com,https://b.com', haproxy: { ssh: {} } };
-  const ports = ['', '127.0.0.1'].map((address, from) => ({
-    service: 'web',
-    from,
-    to: from,
-    protocol: 'tcp',
-    address,
-  }));
-  expect(protectionWarnings(recordWith(fields), ports)).toEqual([]);
-  expect(protectionWarnings(recordWith({ ...fields, ...protectedApp }), ports)).toMatchObject([
-    { message: expect.stringMatching(/HAPROXY section ssh, port 0 of the service web\.$/) },
+test('a new rule reports the ports of its service that were already open, and hosts without HTTPS', () => {
+  const entry = (ct, port) => ({
+    frontend: { mode: 'tcp', bind: [`*:${port}`] },
+    backends: [{ name: ct, ct, port, peer_port: port }],
+  });
+  const fields = {
+    urls: 'http://a.com,http://b.com,https://b.com',
+    caddyfile: '# caddy v2\nhttps://b.com {\n reverse_proxy web-1:80\n}\n',
+    ct: { web: 'web-1', mail: 'mail-1' },
+    haproxy: { ssh: entry('web-1', 2222), smtp: entry('mail-1', 25) },
+  };
+  expect(protectionWarnings(recordWith(fields))).toEqual([]);
+  expect(protectionWarnings(recordWith({ ...fields, ...protectedApp }))).toMatchObject([
+    { reason: 'protection-bypassed', message: expect.stringMatching(/: port 2222\.$/) },
     { reason: 'protection-without-tls', subject: 'a.com' },
-  ]);
-});
-
-test.each([
-  ['unknown', undefined],
-  ['known', [{ service: 'web', from: 8123, to: 8123, protocol: 'tcp', address: '' }]],
-])("a protected site's port on the host network is reported if the release's ports are %s", (_, ports) => {
-  const caddyfile = '# caddy v2\nhttps://a.com {\n reverse_proxy shop-web-1.host.covey:8123\n}\n';
-  const record = recordWith({ ...protectedApp, caddyfile, ct: { web: 'shop-web-1' } });
-  expect(protectionWarnings(record, ports)).toMatchObject([
-    {
-      reason: 'protection-bypassed',
-      subject: 'web:8123',
-      fix: expect.stringContaining('covey cluster firewall'),
-    },
   ]);
 });
 

@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest';
+import { inheritAccess } from '../../../../../src/app/entrances/record-change.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
-import {
-  assertPortsStayProtected,
-  assertProtectablePort,
-} from '../../../../../src/handlers/routes/site-protection/port-rules.ts';
-import { protectionWarnings } from '../../../../../src/handlers/routes/site-protection/warnings.ts';
+import { assertProtectablePort } from '../../../../../src/handlers/routes/site-protection/port-rules.ts';
+import { admissionsOf } from '../../../../support/simulated-app.ts';
 
 const entry = (binds: readonly string[], ...backends: object[]) => ({
   frontend: { mode: 'tcp', bind: binds.map((bind) => `*:${bind}`) },
@@ -21,45 +19,25 @@ const recordWith = (haproxy: object, fields = {}) =>
     }),
   );
 
-const withSites = { protection: [{ site: '*', id: 'a' }] };
-
-test.each<[string, object, object, string[]]>([
-  ['a generated port', { a: plain(5432) }, withSites, []],
+test.each<[string, object, object]>([
+  ['its port', { a: plain(5432) }, { 5432: 'office' }],
   [
-    'an unprotected port of a private app',
-    { a: plain(5432), b: plain(25) },
-    withSites,
-    ['the HAPROXY section b'],
-  ],
-  [
-    'an unprotected port from the compose file',
-    { a: plain(5432), 'shop-port-25': plain(25) },
-    withSites,
-    ['does not apply to port 25.'],
-  ],
-  [
-    'a range with one protected port',
+    'one port of a range',
     { a: entry(['5432-5433'], { peer_port: 5432 }) },
-    withSites,
-    ['the HAPROXY section a'],
+    { 5432: 'office', 5433: 'anyone' },
   ],
-  ['a backend for each port', { a: entry(['5432', '25'], { peer_port: 5432 }, { peer_port: 25 }) }, {}, []],
   [
-    'another peer_port',
+    'one of two ports with their own backends',
+    { a: entry(['5432', '25'], { peer_port: 5432 }, { peer_port: 25 }) },
+    { 5432: 'office', 25: 'anyone' },
+  ],
+  [
+    'its `peer_port` too',
     { a: entry(['5432', '5433'], { peer_port: 5433 }) },
-    withSites,
-    ['also applies to 5433'],
+    { 5432: 'office', 5433: 'office' },
   ],
-  [
-    'a health check',
-    { a: entry(['5432'], { peer_port: 5432, server_option: 'check' }) },
-    {},
-    ['also admits the other nodes'],
-  ],
-  ['a closed port', {}, {}, ['has no effect']],
-])('the warnings about %s', (_, haproxy, fields, expected) => {
-  const messages = protectionWarnings(recordWith(haproxy, fields)).map(({ message }) => message);
-  expect(messages).toEqual(expected.map((text) => expect.stringContaining(text)));
+])('the list of entrances shows that a rule covers %s', (_, haproxy, expected) => {
+  expect(admissionsOf({ record: recordWith(haproxy) })).toEqual(expected);
 });
 
 test('the port of a service on several nodes cannot be protected', () => {
@@ -68,21 +46,10 @@ test('the port of a service on several nodes cannot be protected', () => {
   expect(() => assertProtectablePort('shop', record, 5432)).toThrow('do not pass through HAProxy');
 });
 
-const published = (address: string) => [{ service: 'db', from: 5432, to: 5432, protocol: 'tcp', address }];
-const deploy = (haproxy: object, ports = published('127.0.0.1'), fields = {}) =>
-  assertPortsStayProtected('shop', {
+test('a handwritten frontend under another number inherits the rule', () => {
+  const { record } = inheritAccess({
     old: recordWith({ a: plain(5432) }),
-    next: recordWith(haproxy, fields),
-    published: ports,
+    next: recordWith({ a: plain(5433) }),
   });
-
-test('a release is rejected if it opens a protected port under another number, or through Docker', () => {
-  expect(() => deploy({ a: plain(5433) })).toThrow('another port number');
-  expect(() => deploy({}, published('192.0.2.7'))).toThrow('no longer pass through HAProxy');
-});
-
-test('a release may close a protected port, or move it to another protected port', () => {
-  const rules = [5432, 5433].map((port) => ({ port, from: ['office'] }));
-  expect(() => deploy({})).not.toThrow();
-  expect(() => deploy({ a: plain(5433) }, [], { port_protection: rules })).not.toThrow();
+  expect(admissionsOf({ record })).toEqual({ 5433: 'office' });
 });

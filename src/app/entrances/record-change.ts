@@ -1,0 +1,83 @@
+import { userSettingsOf } from '../model.ts';
+import type { AppRecord } from '../record.ts';
+import { type AppAccess, accessOf, isClosedRoute, leadsTo, NO_ACCESS, withAccess } from './access.ts';
+import { withBoundRules, withRenamedServices } from './binding.ts';
+import type { AccessChange } from './change.ts';
+import { withInheritedRules } from './inheritance.ts';
+import type { AppRoutes } from './routes.ts';
+
+/** The parts of an operation that concern access. */
+export interface AccessRequest {
+  /** The record that `next` replaces or, for a copy, that of the original. Undefined for a new app. */
+  old: AppRecord | undefined;
+  next: AppRecord;
+  /** The routes of the running release as its master has read them. A record of 0.5.0 lacks some. */
+  runningRoutes?: AppRoutes | undefined;
+  opens?: readonly string[] | undefined;
+  isReplay?: boolean | undefined;
+  /** `next` is another app than `old`. */
+  isCopy?: boolean | undefined;
+  /** The requester may deploy code, but may not decide who is admitted. */
+  isCodeOnly?: boolean | undefined;
+}
+
+export function accessChangeOf(request: AccessRequest): AccessChange {
+  const { old, next, opens = [], isReplay = false } = request;
+  const multiNodeServices = Object.keys(next.ct).filter((service) =>
+    next.balanced?.services.includes(service),
+  );
+  return {
+    before: old ? withRenamedServices(completeAccessOf(old, request), Object.keys(next.ct)) : NO_ACCESS,
+    opens,
+    isReplay,
+    liftsOwn: liftedByProject(request),
+    isAdapted: userSettingsOf(next) !== undefined,
+    multiNodeServices,
+  };
+}
+
+/** Returns the record with the rules that its new hosts and ports inherit, and the change to check. */
+export function inheritAccess(request: AccessRequest): { record: AppRecord; change: AccessChange } {
+  const { next, isCopy = false } = request;
+  const change = accessChangeOf(request);
+  return { record: withAccess(next, withInheritedRules(change, accessOf(next), { isCopy })), change };
+}
+
+function liftedByProject({ old, next, isReplay, isCodeOnly }: AccessRequest): AccessChange['liftsOwn'] {
+  if (isReplay || isCodeOnly) return 'none';
+  const settings = userSettingsOf(next);
+  const ignoresMore = settings?.ignored_labels?.some(
+    (label) => !old?.settings?.ignored_labels?.includes(label),
+  );
+  if (settings === undefined || ignoresMore) return 'all';
+  // A new host may come from `--domain`, which knows nothing of a restriction in a handwritten site.
+  return old?.commit === next.commit ? 'none' : 'served';
+}
+
+/**
+ * A record of 0.5.0 does not have the ports that Docker publishes, or the networks. If its release cannot
+ * be read, they are assumed to be those of the next one, except for ports that would evade an allowlist.
+ */
+function completeAccessOf(old: AppRecord, { next, runningRoutes, isCopy }: AccessRequest): AppAccess {
+  const known = accessOf(old);
+  if (!known.routes.is_partial || isCopy) return withBoundRules(known);
+  if (runningRoutes) return withBoundRules({ ...known, routes: runningRoutes });
+  const access = withBoundRules(known);
+  const { ports, networks } = accessOf(next).routes;
+  // The settings have closed the ports that the domains replace.
+  const replaced = userSettingsOf(old)
+    ? access.routes.sites.map(({ service, port }) => ({ service, port }))
+    : [];
+  const guarded = old.commit === next.commit ? [] : access.portRules.flatMap(({ targets = [] }) => targets);
+  const assumed = ports.filter(
+    (route) =>
+      !route.is_proxied &&
+      !isClosedRoute(route) &&
+      ![...guarded, ...replaced].some((each) => leadsTo(route, each)),
+  );
+  return {
+    ...access,
+    routes: { ...access.routes, ports: [...access.routes.ports, ...assumed], networks },
+    closedPorts: [...access.closedPorts, ...replaced],
+  };
+}
