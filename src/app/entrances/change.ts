@@ -5,6 +5,8 @@ import type { Entrance } from './entrance.ts';
 export interface AccessChange {
   /** The app's current access. For a copy, it is that of the original. Its rules are bound to services. */
   readonly before: AppAccess;
+  /** The services that the operation removes. */
+  readonly removedServices: readonly string[];
   /** The names of the entrances that the command opens on purpose. */
   readonly opens: readonly string[];
   /**
@@ -45,3 +47,9 @@ export interface EntranceLists {
   readonly before: readonly Entrance[];
   readonly after: readonly Entrance[];
 }
+
+/** Returns the names that a service may have had before the change. A new one may be a renamed one. */
+export const formerNamesOf = (
+  { before, removedServices }: AccessChange,
+  service: string,
+): readonly string[] => (before.services.includes(service) ? [service] : removedServices);

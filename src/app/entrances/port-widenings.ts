@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { EVERY_SITE } from '../../render/protection.ts';
 import { type AppAccess, leadsTo, singlePortsOf } from './access.ts';
-import type { AccessChange, EntranceLists, Widening } from './change.ts';
+import { type AccessChange, type EntranceLists, formerNamesOf, type Widening } from './change.ts';
 import { admitsNoMore, withoutProjectCondition } from './conditions.ts';
 import type { Entrance } from './entrance.ts';
 import { portNameOf } from './list.ts';
@@ -37,7 +37,10 @@ export function portWidenings(change: AccessChange, access: AppAccess, lists: En
   return ports.flatMap((port) => {
     const { entrance, route } = port;
     const name = portNameOf(route);
-    const past = { same: byName.get(name) ?? [], siblings: byTarget.get(targetKeyOf(route)) ?? [] };
+    const siblings = formerNamesOf(change, route.service).flatMap(
+      (service) => byTarget.get(targetKeyOf({ ...route, service })) ?? [],
+    );
+    const past = { same: byName.get(name) ?? [], siblings };
     const verdict = verdictOn(port, past, { change, access, isPrivate });
     return verdict
       ? { entrance, name, ...(route.published !== 0 && { port: route.published }), ...verdict }
@@ -75,15 +78,12 @@ function verdictOn(
   if (isLocal) return undefined;
   if (siblings.some(hasConditions)) return { cause: 'restricted' };
 
-  // The container's port has changed, or its service has been renamed, but clients use the same port.
-  const isMoved = same.some(
-    (each) =>
-      isWithin(each) &&
-      (each.route.service === route.service || !access.services.includes(each.route.service)),
-  );
+  // The container's port has changed, but clients use the same port.
+  const names = formerNamesOf(change, route.service);
+  const isMoved = same.some((each) => isWithin(each) && names.includes(each.route.service));
   const isSitePort = access.routes.sites.some((site) => leadsTo(route, site));
   if (isMoved && !(isSitePort && isPrivate(route.service))) return undefined;
-  if (change.isReplay && change.before.services.includes(route.service)) return { cause: 'closed' };
+  if (change.isReplay && names.length > 0) return { cause: 'closed' };
   if (rule) return undefined;
   if (isPrivate(route.service)) return { cause: 'private' };
   const isOptional = route.kind === 'port' && !change.multiNodeServices.includes(route.service);

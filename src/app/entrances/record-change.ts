@@ -28,6 +28,7 @@ export function accessChangeOf(request: AccessRequest): AccessChange {
   );
   return {
     before: old ? withRenamedServices(completeAccessOf(old, request), Object.keys(next.ct)) : NO_ACCESS,
+    removedServices: Object.keys(old?.ct ?? {}).filter((service) => !Object.hasOwn(next.ct, service)),
     opens,
     isReplay,
     liftsOwn: liftedByProject(request),

@@ -2,7 +2,7 @@ import { MAX_CLOSED_PORTS } from '../settings/change.ts';
 import { domainAddress } from '../settings/domain.ts';
 import type { AppSettings } from '../settings/settings.ts';
 import { type AppAccess, isClosedRoute, isPublishedAs } from './access.ts';
-import type { AccessChange, Widening } from './change.ts';
+import { type AccessChange, formerNamesOf, type Widening } from './change.ts';
 import { namesPort } from './names.ts';
 import { findWidenings } from './widenings.ts';
 
@@ -27,7 +27,16 @@ export function closeWidenedEntrances(
   };
   const ports = widenings.filter(isClosable);
   const addresses = settings.domains.map((domain) => domainAddress(domain).toLowerCase());
-  const sites = widenings.filter(({ cause, name }) => cause === 'closed' && addresses.includes(name));
+  const removable = widenings.filter(({ cause, name }) => cause === 'closed' && addresses.includes(name));
+  const remaining = after.routes.sites.filter(
+    (site) => !removable.some(({ name }) => name === domainAddress(site).toLowerCase()),
+  );
+  // A service that is served now must not lose all of its sites.
+  const sites = removable.filter(({ entrance: { service } }) => {
+    const names = formerNamesOf(change, service);
+    const isServed = change.before.routes.sites.some((site) => names.includes(site.service));
+    return !isServed || remaining.some((site) => site.service === service);
+  });
   // Without its domain, a service could not publish port 80 or 443.
   const replaced = after.routes.ports.filter(
     ({ reach, service, published }) =>

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { leadsTo } from './access.ts';
-import type { AccessChange, EntranceLists, Widening } from './change.ts';
+import { type AccessChange, type EntranceLists, formerNamesOf, type Widening } from './change.ts';
 import { admitsNoMore, withoutProjectCondition } from './conditions.ts';
 import type { Entrance } from './entrance.ts';
 import { entrancesAt } from './list.ts';
@@ -23,7 +23,7 @@ export function siteWidenings(change: AccessChange, { before, after }: EntranceL
   for (const host of new Set([...hosts, ...formerHosts]))
     for (const path of paths)
       for (const entrance of entrancesAt(after, host, path)) {
-        const cause = causeAt(change, { before, after }, { entrance, host, path });
+        const cause = causeAt(change, before, { entrance, host, path });
         if (cause === undefined || found.has(entrance)) continue;
         const site = { host, path: entrance.site?.path ?? '', matchesSegments: false };
         found.set(entrance, { entrance: { ...entrance, site }, name: `${host}${site.path}`, cause });
@@ -32,40 +32,32 @@ export function siteWidenings(change: AccessChange, { before, after }: EntranceL
 }
 
 function causeAt(
-  { before: { services }, liftsOwn, isReplay }: AccessChange,
-  { before, after }: EntranceLists,
+  change: AccessChange,
+  before: readonly Entrance[],
   { entrance, host, path }: { entrance: Entrance; host: string; path: string },
 ): Widening['cause'] | undefined {
-  const { service } = entrance;
+  const { liftsOwn, isReplay } = change;
+  const names = entrance.service === '' ? [''] : formerNamesOf(change, entrance.service);
+  const isOwn = ({ service }: Entrance) => names.includes(service);
   const served = entrancesAt(before, host, path);
-  // A site whose service has lost all of its entrances has only been renamed.
-  const same = served.filter(
-    (each) => each.service === service || !after.some((other) => other.service === each.service),
-  );
   const limits = served.map((each) =>
-    liftsOwn === 'none' && same.includes(each) ? each : withoutProjectCondition(each),
+    liftsOwn === 'none' && isOwn(each) ? each : withoutProjectCondition(each),
   );
   if (served.length > 0 && !limits.some((limit) => admitsNoMore(entrance, limit))) return 'restricted';
-  if (service === '' || served.some((each) => each.service === service)) return undefined;
-  const others = otherWaysTo(entrance, path, before).map((each) =>
-    liftsOwn === 'all' ? withoutProjectCondition(each) : each,
-  );
-  if (others.length > 0)
-    return others.some((limit) => admitsNoMore(entrance, limit)) ? undefined : 'restricted';
-  return isReplay && same.length === 0 && services.includes(service) ? 'closed' : undefined;
-}
+  if (entrance.service === '' || served.some(isOwn)) return undefined;
 
-/** Returns the open entrances through which a client could reach this path of the service. */
-function otherWaysTo({ service, port }: Entrance, path: string, before: readonly Entrance[]): Entrance[] {
-  const own = before.filter((each) => each.service === service);
-  const sites = own.flatMap((row) => {
-    if (row.kind !== 'site' || row.site === undefined) return [];
-    const atPath = entrancesAt(before, row.site.host, path).filter((each) => each.service === service);
-    return atPath.length > 0 ? atPath : [row];
+  // The site is new for its service, so it is compared with the other ways to this path of that service.
+  const others = before.filter(isOwn).flatMap((row) => {
+    const { site, route, clients, service } = row;
+    if (route?.protocol === 'tcp' && clients === 'anyone' && leadsTo(route, { service, port: entrance.port }))
+      return row;
+    if (row.kind !== 'site' || site === undefined) return [];
+    const atPath = entrancesAt(before, site.host, path).filter(isOwn);
+    // A new domain asks for all of its paths, including those that no site has served.
+    return atPath.length > 0 || isReplay ? atPath : row;
   });
-  const ports = own.filter(
-    ({ route, clients }) =>
-      route?.protocol === 'tcp' && clients === 'anyone' && leadsTo(route, { service, port }),
-  );
-  return [...sites, ...ports];
+  if (others.length === 0) return isReplay && names.length > 0 ? 'closed' : undefined;
+  const isWithin = (limit: Entrance) =>
+    admitsNoMore(entrance, liftsOwn === 'all' ? withoutProjectCondition(limit) : limit);
+  return others.some(isWithin) ? undefined : 'restricted';
 }
