@@ -37,7 +37,11 @@ try {
   const common = { command: 'up', files: new URL('rounds/ledger/', import.meta.url), volumes: {} } as const;
   const db = { image, environment, ports: ['5432:5432'] };
   const idle = { image, environment, init: true, entrypoint: ['sleep', 'infinity'] };
-  await deployReplicatedApp({ ...common, name: SERVER, services: { db } }, cleanup, signal);
+  await deployReplicatedApp(
+    { ...common, name: SERVER, services: { db }, flags: ['--publish', '5432'] },
+    cleanup,
+    signal,
+  );
   await deployReplicatedApp({ ...common, name: CLIENT, services: { idle } }, cleanup, signal);
   await runOnNode(MASTER, ['covey', 'app', 'link', CLIENT, SERVER, '5432']);
   const rows = await compare('The same node');

@@ -1,6 +1,7 @@
 // The names with which a command opens entrances, as in `--open`.
 import { CoveyError } from '../../lib/errors.ts';
 import { coversHost, EVERY_SITE, splitProtectedSite } from '../../render/protection.ts';
+import { parseProtectedPort } from '../protection.ts';
 
 const MAX_NAMES = 200;
 
@@ -19,6 +20,19 @@ export function parseEntranceNames(texts: readonly string[]): string[] {
       hint,
     });
   });
+}
+
+/** A port that an `Up` request publishes, or for which it sets an allowlist, is opened on purpose too. */
+export function entrancesOpenedBy(request: {
+  open?: readonly string[];
+  publish?: readonly number[];
+  protect?: readonly string[];
+}): string[] {
+  const { open = [], publish = [], protect = [] } = request;
+  return [
+    ...open,
+    ...[...publish, ...protect.flatMap((entry) => parseProtectedPort(entry) ?? [])].map(String),
+  ];
 }
 
 /** Whether `name` is the site itself, a shorter path of its host, or a pattern that covers it. */

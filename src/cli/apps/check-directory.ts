@@ -8,13 +8,13 @@ import { assertNewAppName } from '../../app/settings/name.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { isDirectory } from '../../lib/files.ts';
 import { hasReason, warningFields } from '../../lib/warnings.ts';
-import { analyzeDirectory } from '../up/analyze.ts';
 import { hasSettingsFlag, type SettingsFlags } from '../up/flags.ts';
 import { ignoredShellWarnings } from '../up/shell-variables.ts';
 import { defaultAppName, openSource, readCoveyExtension } from '../up/source.ts';
 import { checkUpload } from '../up/upload/check-upload.ts';
 import { uploadPathsOf } from '../up/upload-selection.ts';
 import { type CheckAsOptions, limitsFromCheckOptions } from './check-as-options.ts';
+import { analyzeFirstDeploy } from './check-first-deploy.ts';
 import {
   type CheckedProject,
   checkProject,
@@ -72,7 +72,7 @@ async function checkForUp(
   });
   const limits = options.as && limitsFromCheckOptions(options);
   const app = { name: name ?? 'app', driver: options.driver, owner: options.as, limits };
-  const analysis = await analyzeDirectory(source, app, signal);
+  const analysis = await analyzeFirstDeploy(source, app, signal);
   const { result, config } = analysis;
   problems.push(...result.problems, ...caddyModuleProblems(config, options));
   const warnings = [...result.warningDetails, ...ignoredShellWarnings(result.summary, analysis.variables)];

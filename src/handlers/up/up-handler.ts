@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Tenant } from '../../access/people.ts';
+import { entrancesOpenedBy } from '../../app/entrances/names.ts';
 import { namedAppSource, normaliseRepo } from '../../app/identity.ts';
-import { parseProtectedPort } from '../../app/protection.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
 import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
@@ -74,7 +74,7 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
       // The CLI of 0.3.0 sends `--yes` only as `accept_defaults`.
       const discardWrites = request.discardWrites || request.acceptDefaults;
       const baseRequest = {
-        ...commonRequestFields(call, { ...request, discardWrites, open: openedBy(request) }, emit),
+        ...commonRequestFields(call, { ...request, discardWrites, open: entrancesOpenedBy(request) }, emit),
         refusesDataRisks: request.refuseDataRisks,
       };
       const records = await loadRecords(deps.kv, call.signal);
@@ -113,12 +113,6 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
       });
     });
 }
-
-/** A port that a request publishes, or for which it sets an allowlist, is opened on purpose. */
-const openedBy = ({ open, publish, protect }: UpRequest): string[] => [
-  ...open,
-  ...[...publish, ...protect.flatMap((entry) => parseProtectedPort(entry) ?? [])].map(String),
-];
 
 async function withDefaultBranch(
   { git }: UpDeps,

@@ -37,10 +37,18 @@ const compose = (officePort = `${OFFICE_PORT}`) => `services:
     build: .
     restart: unless-stopped
     volumes: ["data:/data"]
-  raw:
+  office:
     build: .
     restart: unless-stopped
-    ports: ["${officePort}:8000", "${OTHER_PORT}:8000", "${PUBLIC_PORT}:8000"]
+    ports: ["${officePort}:8000"]
+  other:
+    build: .
+    restart: unless-stopped
+    ports: ["${OTHER_PORT}:8000"]
+  public:
+    build: .
+    restart: unless-stopped
+    ports: ["${PUBLIC_PORT}:8000"]
 volumes:
   data:
 `;
@@ -99,8 +107,9 @@ beforeAll(async () => {
 it('rejects the wrong client from the first request of a new app', async () => {
   const domains = [OFFICE_HOST, OTHER_HOST].flatMap((host) => ['--domain', `${host}=web:8000`]);
   const protect = ['--protect', '*', '--protect', `${OTHER_PORT}`, '--protect-from', ELSEWHERE];
+  const publish = [OFFICE_PORT, PUBLIC_PORT].flatMap((port) => ['--publish', `${port}`]);
   const up = async () => {
-    const output = await covey('up', ...ON_NODES, '--no-failover', ...domains, ...protect);
+    const output = await covey('up', ...ON_NODES, '--no-failover', ...domains, ...protect, ...publish);
     expect(output).toContain(`port ${OTHER_PORT} (only ${ELSEWHERE})`);
   };
   expect(await countLeaksDuring(up)).toBe(0);
@@ -145,7 +154,7 @@ it('applies a change of the list at once, and refuses to remove it', async () =>
 it('refuses a release in which Docker publishes a protected port', async () => {
   await write({ 'compose.yaml': compose(`${await lab.address('node1')}:${OFFICE_PORT}`) });
   onTestFinished(() => write({ 'compose.yaml': compose() }));
-  expect((await attempt('up', '--yes')).all).toContain(`would open the protected port ${OFFICE_PORT}`);
+  expect((await attempt('up', '--yes')).all).toContain(`without the allowlist of port ${OFFICE_PORT}`);
 });
 
 it('protects a domain that is added later, and retains all rules in a rollback', async () => {
