@@ -184,6 +184,7 @@ const LONG = [
   'proxy/pacing-no-reload',
   'proxy/private-hosts',
   'proxy/protection',
+  'proxy/protection-browser',
   'proxy/relay',
   'proxy/renamed-frontends',
   'proxy/replicas',

@@ -26,11 +26,12 @@ export const filterAppsForTenant = ({ apps = [] }: AppsReply, view: TenantView):
 });
 
 export const filterNodesForTenant = (
-  { nodes = [], checksProxyLabels, checksAddresses }: NodesReply,
+  { nodes = [], checksProxyLabels, checksAddresses, combinesRules }: NodesReply,
   { apps }: TenantView,
 ): NodesReply => ({
   ...(checksProxyLabels && { checksProxyLabels }),
   ...(checksAddresses && { checksAddresses }),
+  ...(combinesRules && { combinesRules }),
   nodes: nodes.map(({ name, state, silent, witness }) => ({
     name,
     state,

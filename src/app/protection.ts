@@ -1,19 +1,15 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { shellQuote } from '../lib/shell-quote.ts';
-import {
-  coversHost,
-  EVERY_SITE,
-  findProtectionRule,
-  rulesForPath,
-  splitProtectedSite,
-} from '../render/protection.ts';
+import { coversHost, EVERY_SITE, rulesForPath, splitProtectedSite } from '../render/protection.ts';
 
-export { findProtectionRule, rulesForHost } from '../render/protection.ts';
+export { rulesForHost } from '../render/protection.ts';
 
 /** Makes some of an app's sites private. The record field `protection` is a list of these rules. */
 export const protectionRuleSchema = z.looseObject({
-  /** `HOST[/PATH]`. The host may be a wildcard or `EVERY_SITE`, and the path is a prefix. */
+  /**
+   * `HOST[/PATH]`. The host may be a wildcard or `EVERY_SITE`, and the path is a prefix. It is in lower case,
+   * except for the path of a public rule.
+   */
   site: z.string(),
   /** A random value to which sessions are bound, so that replacing the rule invalidates them. */
   id: z.string(),
@@ -37,7 +33,8 @@ export const protectionRuleSchema = z.looseObject({
 export type ProtectionRule = z.output<typeof protectionRuleSchema>;
 
 /**
- * The `password_hash` of a rule that admits only the clients in `from`. No password matches it.
+ * The `password_hash` of a rule that admits only the clients in `from`. No password matches it. A public
+ * rule has it too, so that a peer of 0.5.0 admits no client instead of every user who can sign in.
  */
 export const NO_PASSWORD = '!';
 
@@ -57,10 +54,24 @@ export function methodOfRule(rule: ProtectionRule): 'public' | 'addresses' | 'si
  */
 export function isException(rule: ProtectionRule, rules: readonly ProtectionRule[]): boolean {
   if (rule.public || rule.adds !== undefined) return !rule.adds;
-  const { host, path } = splitProtectedSite(rule.site);
-  const others = rules.filter(({ site }) => site !== rule.site);
-  return rulesForPath(others, host, path || '/').length > 0;
+  return overlapsOf({ ...rule, adds: true }, rules).length > 0;
 }
+
+/** Returns the wider rules that a request to the rule's site has to satisfy as well. */
+export function overlapsOf(rule: ProtectionRule, rules: readonly ProtectionRule[]): ProtectionRule[] {
+  const all = [rule, ...rules.filter(({ site }) => site !== rule.site)];
+  const { path } = splitProtectedSite(rule.site);
+  const hosts = new Set(all.map(({ site }) => splitProtectedSite(site).host));
+  return [...hosts].flatMap((host) => {
+    const required = rulesForPath(all, host, path || '/');
+    return required.includes(rule) ? required.slice(required.indexOf(rule) + 1) : [];
+  });
+}
+
+/** Returns the sites that the rules restrict. */
+export const restrictedSitesOf = (
+  rules: readonly Pick<ProtectionRule, 'site' | 'public'>[] | null | undefined,
+): string[] => (rules ?? []).flatMap((rule) => (rule.public ? [] : rule.site));
 
 export const containerPortSchema = z.looseObject({ service: z.string(), port: z.int() });
 
@@ -141,47 +152,30 @@ export function assertProtectFlagsComplete(protect: readonly string[], from: rea
     });
 }
 
-const SITE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)(?::\d+)?((?:\/[\w~-][\w.~-]*|\/\.[\w-]+)*)\/?\*?$/;
+const SITE_PATTERN =
+  /^(?:(\*)|((?:\*\.)?[\w-]+(?:\.[\w-]+)*)(?::\d+)?)((?:\/[\w~-][\w.~-]*|\/\.[\w-]+)*)(?:\/\*?|(?<!\*)\*)?$/;
 
 /**
- * Returns the `site` of a rule for user input, which may be a URL.
+ * Returns the `site` of a rule for user input, which may be a URL. A path alone applies to all hosts.
+ * @param isPublic the path retains its case, because a public rule must not cover other spellings
  * @throws CoveyError `invalid`
  */
-export function parseProtectedSite(text: string): string {
-  if (text === EVERY_SITE) return EVERY_SITE;
-  const [, host, path] = SITE_PATTERN.exec(text.toLowerCase().replace(/^https?:\/\//, '')) ?? [];
-  if (host !== undefined) return `${host}${path}`;
+export function parseProtectedSite(text: string, { isPublic = false } = {}): string {
+  const address = text.replace(/^https?:\/\/(?!\/)/i, '').replace(/^\//, `${EVERY_SITE}/`);
+  const [, everyHost, host = everyHost, path = ''] = SITE_PATTERN.exec(address) ?? [];
+  if (host !== undefined) return `${host.toLowerCase()}${isPublic ? path : path.toLowerCase()}`;
   throw new CoveyError('invalid', `${JSON.stringify(text)} is not a valid site.`, {
-    hint: 'Use HOST or HOST/PATH, as `covey domain list APP` shows them.',
+    hint: 'Use HOST or HOST/PATH, as `covey domain list APP` shows them, or /PATH for all hosts.',
   });
 }
 
 /** @throws CoveyError `not-found` if the app does not serve the site's host */
 export function assertServesSite(app: string, domains: readonly string[], site: string): void {
-  if (site === EVERY_SITE) return;
   const { host } = splitProtectedSite(site);
+  if (host === EVERY_SITE) return;
   const hosts = domains.map((domain) => domain.replace(/:\d+$/, ''));
   if (hosts.some((own) => coversHost(own, host))) return;
   throw new CoveyError('not-found', `${app} has no site on the host ${host}.`, {
     hint: `Run \`covey domain list ${app}\` to list its sites.`,
-  });
-}
-
-/**
- * Returns the rules without the one for `site`.
- * @throws CoveyError `refused` if the site has no rule of its own and another rule protects it
- */
-export function withoutProtectedSite(
-  app: string,
-  rules: readonly ProtectionRule[],
-  site: string,
-): ProtectionRule[] {
-  const others = rules.filter((rule) => rule.site !== site);
-  const { host, path } = splitProtectedSite(site);
-  const wider = others.length === rules.length ? findProtectionRule(others, host, path || '/') : undefined;
-  if (wider === undefined || wider === 'ambiguous') return others;
-  const scope = wider.site === EVERY_SITE ? `all sites of ${app} are` : `${wider.site} is`;
-  throw new CoveyError('refused', `Cannot make only ${site} public, because ${scope} protected.`, {
-    hint: `Protect each private site with \`covey domain protect ${app} HOST\`, then remove the wider protection with \`covey domain unprotect ${app} ${shellQuote(wider.site)}\`.`,
   });
 }

@@ -1,5 +1,11 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
+import {
+  CHECK_PROOF_HEADER,
+  type CheckProofKey,
+  checkedAddressOf,
+  checkProofFor,
+} from '../lib/check-proof.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { asObject } from '../lib/json.ts';
 import { joinSentences } from '../lib/output-block.ts';
@@ -60,13 +66,14 @@ const servicesSchema = z.record(
   z.object({ ID: z.string(), Service: z.string(), Meta: z.record(z.string(), z.string()).nullish() }),
 );
 
-export function createServiceRegistry(consul: ConsulClient): ServiceRegistry {
+/** @param proofKey lets the HTTP checks pass the protection of the app's sites */
+export function createServiceRegistry(consul: ConsulClient, proofKey?: CheckProofKey): ServiceRegistry {
   const { service: agent } = consul.raw.agent;
 
-  /** Identifies the current token without revealing it. */
+  /** Identifies the current token and key without revealing them. */
   function tokenFingerprint(): string {
-    const token = consul.token();
-    return token === undefined ? '' : createHash('sha256').update(token).digest('hex').slice(0, 12);
+    const secrets = `${consul.token() ?? ''}${proofKey?.() ?? ''}`;
+    return secrets === '' ? '' : createHash('sha256').update(secrets).digest('hex').slice(0, 12);
   }
 
   const register: ServiceRegistry['register'] = async (service, app, signal) => {
@@ -77,7 +84,7 @@ export function createServiceRegistry(consul: ConsulClient): ServiceRegistry {
       [APP_META_KEY]: app,
       ...(fingerprint && { [TOKEN_META_KEY]: fingerprint }),
     };
-    const labeled = { ...body, meta };
+    const labeled = { ...(proofKey ? withCheckProofs(body, proofKey()) : body), meta };
     // The library is bypassed because it drops fields that it does not support, such as weights and
     // check IDs. Without this parameter, the checks of an earlier registration would remain.
     const query = { 'replace-existing-checks': 'true' };
@@ -109,6 +116,23 @@ export function createServiceRegistry(consul: ConsulClient): ServiceRegistry {
   };
 
   return { register, deregister, registered };
+}
+
+/** Returns a definition whose HTTP checks prove that they come from the cluster. */
+function withCheckProofs(body: Record<string, unknown>, key: string): Record<string, unknown> {
+  const withProof = (check: unknown) => {
+    const { http, header } = asObject(check);
+    const url = typeof http === 'string' ? URL.parse(http) : null;
+    if (url === null) return check;
+    const proof = checkProofFor(key, checkedAddressOf(url));
+    return { ...asObject(check), header: { ...asObject(header), [CHECK_PROOF_HEADER]: [proof] } };
+  };
+  const { check, checks } = body;
+  return {
+    ...body,
+    ...(check !== undefined && { check: withProof(check) }),
+    ...(Array.isArray(checks) && { checks: checks.map(withProof) }),
+  };
 }
 
 /**

@@ -27,6 +27,7 @@ import type { OperationObserver } from '../engine/operations/log.ts';
 import type { Action } from '../engine/plan.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import type { Check } from '../lib/check.ts';
+import type { CheckProofKey } from '../lib/check-proof.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { Watched } from '../lib/watched.ts';
 import type { NodeProxies } from '../proxy/node-proxies.ts';
@@ -109,6 +110,7 @@ export interface Core {
     locks: Locks;
     members: ConsulMembers;
     registration: ServiceRegistry;
+    checkProofKey: CheckProofKey;
   };
   docker: Engine;
   store: VolumeStore;

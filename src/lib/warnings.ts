@@ -139,7 +139,6 @@ export const WARNING_REASONS = {
     'protection-bypassed',
     'protection-without-tls',
     'entrance-kept-closed',
-    'protection-replaced',
     'address-list-missing',
     'maintenance-stays-on',
     'drill-load',

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { Config } from '../config/schema.ts';
 import { claimSessionName } from '../consul/claims.ts';
 import { type ConsulClient, createConsulClient } from '../consul/client.ts';
@@ -12,8 +13,12 @@ import type { Logger } from '../lib/logger.ts';
 /** Creates the peer's Consul adapters, which share one client. */
 export function createNodeConsul({ consul }: Pick<Config, 'consul'>, storedNodes: StoredNodes) {
   const client = createConsulClient(consul);
+  // Without a Consul token the nodes share no secret, and each recognizes only its own checks.
+  const ownKey = randomUUID();
+  const checkProofKey = () => client.token() ?? ownKey;
   return {
     client,
+    checkProofKey,
     kv: createKv(client, { dampsEmptyWatches: true }),
     /**
      * A KV store whose requests go ahead of all others, because a lease that is renewed late is
@@ -22,7 +27,7 @@ export function createNodeConsul({ consul }: Pick<Config, 'consul'>, storedNodes
     urgentKv: createKv({ ...client, call: (run, options) => client.call(run, { ...options, urgent: true }) }),
     locks: createLocks(client),
     members: createConsulMembers(client, storedNodes),
-    registration: createServiceRegistry(client),
+    registration: createServiceRegistry(client, checkProofKey),
   };
 }
 

@@ -61,8 +61,17 @@ const storedSchema = z.object({
       exactHosts: hosts.optional(),
       stoppedSites: z.array(z.int()).optional(),
       protectedSites: z.array(z.string()).optional(),
+      addingSites: z.array(z.string()).optional(),
+      publicSites: z.array(z.string()).optional(),
       addressRules: z
-        .array(z.object({ site: z.string(), from: z.array(z.string()), isAddressOnly: z.boolean() }))
+        .array(
+          z.object({
+            site: z.string(),
+            from: z.array(z.string()),
+            isAddressOnly: z.boolean(),
+            requiresBoth: z.boolean().optional(),
+          }),
+        )
         .optional(),
       durable: durableSchema.optional(),
     }),

@@ -35,9 +35,11 @@ export async function serveOutagePage(deps: {
   pages: string;
   storage: Pick<CaddyStorage, 'certificatesNamed'>;
   cache: OutageCertificates;
+  /** This server cannot check a client, so the requests for protected sites get only plain text. */
+  isPublic: (host: string, path: string) => boolean;
   logger: Pick<Logger, 'warn'>;
 }): Promise<{ close(): Promise<void> }> {
-  const { run, pages, storage, cache, logger } = deps;
+  const { run, pages, storage, cache, isPublic, logger } = deps;
   const logFilter = createLogFilter();
   const warn = (thrown: unknown): undefined => {
     const { message } = asCoveyError(thrown);
@@ -47,7 +49,10 @@ export async function serveOutagePage(deps: {
   const respond: RequestListener = (request, response) => {
     // Closing a connection with an unread body would reset it before the client has the response.
     request.resume().on('end', async () => {
-      const page = await readIfExists(join(pages, 'index.html')).catch(warn);
+      const host = (request.headers.host ?? '').toLowerCase().replace(/\.?(?::\d+)?$/, '');
+      const page = isPublic(host, (request.url ?? '/').replace(/\?.*/s, ''))
+        ? await readIfExists(join(pages, 'index.html')).catch(warn)
+        : undefined;
       response.writeHead(503, {
         'Content-Type': `text/${page === undefined ? 'plain' : 'html'}; charset=utf-8`,
         'Retry-After': '60',

@@ -6,21 +6,29 @@ import { createAppFilter } from '../cluster/app-queries.ts';
 import { type ClusterView, recordOf } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
+import { coversHost, isPublicRequest } from '../render/protection.ts';
 import { type HaproxyConfigPart, isSwarmPart } from './swarm.ts';
 
 /** Returns the app for Caddy with the protected sites and the durable writes of its record. */
 export function withProtectionOf(app: CaddyApp, record: AppRecord): CaddyApp {
-  const protectedSites = record.protection?.length ? record.protection.map(({ site }) => site) : undefined;
-  const durable = durableOf(record);
-  const withAddresses = (record.protection ?? []).flatMap((rule) =>
-    rule.from ? [{ site: rule.site, from: rule.from, isAddressOnly: isAddressOnly(rule) }] : [],
-  );
-  const addressRules = withAddresses.length > 0 ? withAddresses : undefined;
-  const isUnchanged = isDeepStrictEqual(
-    [app.protectedSites, app.addressRules, app.durable],
-    [protectedSites, addressRules, durable],
-  );
-  return isUnchanged ? app : { ...app, protectedSites, addressRules, durable };
+  const rules = record.protection ?? [];
+  const unlessEmpty = <Item>(items: Item[]) => (items.length > 0 ? items : undefined);
+  const sitesOf = (some: typeof rules) => unlessEmpty(some.map(({ site }) => site));
+  const withAddresses = rules.flatMap((rule) => {
+    const both = rule.requires_both && { requiresBoth: true };
+    return rule.from
+      ? [{ site: rule.site, from: rule.from, isAddressOnly: isAddressOnly(rule), ...both }]
+      : [];
+  });
+  const fields = {
+    protectedSites: sitesOf(rules),
+    addingSites: sitesOf(rules.filter(({ adds }) => adds)),
+    publicSites: sitesOf(rules.filter((rule) => rule.public)),
+    addressRules: unlessEmpty(withAddresses),
+    durable: durableOf(record),
+  };
+  const names = Object.keys(fields) as (keyof typeof fields)[];
+  return names.every((name) => isDeepStrictEqual(app[name], fields[name])) ? app : { ...app, ...fields };
 }
 
 /** Returns the app for HAProxy with the protected ports of its record. */
@@ -63,5 +71,14 @@ export function withCurrentProtection(
   }
   return current;
 }
+
+/** Whether none of the apps on a host protects a request. It is false while the records are unknown. */
+export const isPublicInEveryApp = (view: ClusterView | undefined, host: string, rawPath: string): boolean =>
+  view !== undefined &&
+  protectedAppsIn(view).every(
+    ({ record }) =>
+      !record.domains.some((domain) => coversHost(domain.replace(/:\d+$/, ''), host)) ||
+      isPublicRequest(record.protection ?? [], host, rawPath),
+  );
 
 const protectedAppsIn = createAppFilter(({ record }) => record.protection?.length || durableOf(record));

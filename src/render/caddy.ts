@@ -30,7 +30,12 @@ import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
 import { MAINTENANCE_TEXT } from './haproxy/outage.ts';
 import { relayHost, sharedHostName } from './haproxy/shared-hosts.ts';
-import { formatSiteMarkers, PROTECTED_SITES_VARIABLE, type SiteMarker } from './protection.ts';
+import {
+  CLOSED_APP_VARIABLE,
+  formatSiteMarkers,
+  PROTECTED_SITES_VARIABLE,
+  type SiteMarker,
+} from './site-markers.ts';
 import { isWildcardHost } from './wildcards.ts';
 
 /** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
@@ -63,8 +68,12 @@ export interface CaddyApp {
   readonly checkedHosts?: readonly string[] | undefined;
   /** The hosts under this app's wildcards that belong to other apps. */
   readonly exactHosts?: readonly string[] | undefined;
-  /** The sites that are not public, each as `HOST[/PATH]` or `EVERY_SITE`. */
+  /** The sites that have a rule, each as `HOST[/PATH]`. The host may be `EVERY_SITE`. */
   readonly protectedSites?: readonly string[] | undefined;
+  /** Those whose rule adds to the wider ones. The rules of the others are exceptions. */
+  readonly addingSites?: readonly string[] | undefined;
+  /** Those whose rule admits everyone. */
+  readonly publicSites?: readonly string[] | undefined;
   /** The protected sites that admit clients by their address. */
   readonly addressRules?: readonly SiteAddressRule[] | undefined;
   /** Set if the responses to writing requests wait for the slave. */
@@ -77,6 +86,8 @@ interface SiteAddressRule {
   readonly from: readonly string[];
   /** True if all other clients are rejected, instead of being asked for credentials. */
   readonly isAddressOnly: boolean;
+  /** True if a client needs both a listed address and credentials. */
+  readonly requiresBoth?: boolean | undefined;
 }
 
 /** An address of an app on another node. */
@@ -230,7 +241,9 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
         // The site has the certificate settings of the app's own site on that host.
         const site = { addresses: [remote], directives: file.sites[index]?.directives ?? [], closing: [] };
         const relay = remote.app === undefined ? undefined : relayHost(remote.app, remote.host);
-        return renderSite({ ...site, relay }, { ...app, maintenance: true }, settings, paths);
+        // The address belongs to another app, so this app's rules do not apply to it.
+        const carrier = { ...app, maintenance: true, protectedSites: undefined };
+        return renderSite({ ...site, relay }, carrier, settings, paths);
       }),
       ...(app.balance ? [buildHealthCheckSite(app.name, app.balance, checkSockets(paths))] : []),
       ...sharedHostSites(app, paths),
@@ -312,7 +325,7 @@ function renderSite(
     const completed = withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca);
     const directives = [
       bind(paths[scheme], challengeHost(served)),
-      ...(isDown ? [] : appMarkers(app, paths, settings)),
+      ...(isDown ? closedAppMarkers(app, settings) : appMarkers(app, paths, settings)),
       ...(app.hasSettings && !isDown ? accessLoggersMarker(completed) : []),
       ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
       ...(acceptsCertificate ? [directive(['vars', WILDCARD_CERTIFICATE_VARIABLE, first.host])] : []),
@@ -324,28 +337,37 @@ function renderSite(
 }
 
 /** Returns the variables at which the routes for request holding, protection and durable writes are inserted. */
-function appMarkers(
-  { name, protectedSites, addressRules, durable }: CaddyApp,
-  { http }: CaddyPaths,
-  { addressLists }: CaddySettings,
-): Directive[] {
-  const markers = protectedSites?.map((site): SiteMarker => {
-    const rule = addressRules?.find((each) => each.site === site);
-    if (rule === undefined) return { site };
-    return {
-      site,
-      networks: resolveClientAddresses(rule.from, addressLists),
-      isAddressOnly: rule.isAddressOnly,
-    };
-  });
+function appMarkers(app: CaddyApp, { http }: CaddyPaths, settings: CaddySettings): Directive[] {
+  const { name, durable } = app;
   const gate =
     durable &&
     encodeDurableGate({ ...durable, socket: durableWritesSocket(http.slice(0, http.lastIndexOf('/'))) });
   return [
     directive(['vars', HOLD_MARKER_VARIABLE, holdId(name)]),
-    ...(markers ? [directive(['vars', PROTECTED_SITES_VARIABLE, formatSiteMarkers(markers)])] : []),
+    ...protectionMarker(app, settings),
     ...(gate ? [directive(['vars', DURABLE_VARIABLE, gate])] : []),
   ];
+}
+
+/** Returns the variables that keep the maintenance page of a protected app private. */
+const closedAppMarkers = (app: CaddyApp, settings: CaddySettings): Directive[] =>
+  protectionMarker(app, settings).flatMap((marker) => [
+    directive(['vars', CLOSED_APP_VARIABLE, holdId(app.name)]),
+    marker,
+  ]);
+
+function protectionMarker(
+  { protectedSites, addingSites = [], publicSites = [], addressRules = [] }: CaddyApp,
+  { addressLists }: CaddySettings,
+): Directive[] {
+  const markers = protectedSites?.map((site): SiteMarker => {
+    const marker = { site, adds: addingSites.includes(site), public: publicSites.includes(site) };
+    const rule = addressRules.find((each) => each.site === site);
+    if (rule === undefined) return marker;
+    const kind = rule.isAddressOnly ? 'only' : rule.requiresBoth ? 'both' : 'also';
+    return { ...marker, addresses: { kind, networks: resolveClientAddresses(rule.from, addressLists) } };
+  });
+  return markers ? [directive(['vars', PROTECTED_SITES_VARIABLE, formatSiteMarkers(markers)])] : [];
 }
 
 /** Returns nothing if a log does not apply to exactly the site's hosts. A bare `log` has the empty name. */

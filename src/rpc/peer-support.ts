@@ -1,3 +1,4 @@
+import type { ProtectRequest } from '../generated/covey/v1/ProtectRequest.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { OLDEST_PEER_VERSION, UPGRADE_PATH_HINT } from '../lib/peer-versions.ts';
 import type { PeerConnection } from './connection.ts';
@@ -22,4 +23,29 @@ export async function assertPeerSupported({
     `This CLI can deploy only to nodes of covey ${OLDEST_PEER_VERSION} or later, and the peer is older.`,
     { hint: UPGRADE_PATH_HINT },
   );
+}
+
+/**
+ * Checks that the peer will not make a rule admit more clients than the request means. A peer of 0.5.0
+ * ignores `requiresBoth` and `exception`, and lets a new rule replace the app's others.
+ * @throws CoveyError `refused`
+ */
+export async function assertProtectSupported(
+  { connection, signal }: { connection: PeerConnection; signal: AbortSignal },
+  { app, site = '', port, access, requiresBoth, exception }: ProtectRequest,
+): Promise<void> {
+  const usesNewFields = Boolean(requiresBoth || exception);
+  const isForPort = Boolean(port) || /^\d+(?:\/tcp)?$/.test(site);
+  if (isForPort || (access === 'public' && !usesNewFields)) return;
+  if ((await connection.call(clusterMethods.Nodes, {}, { signal })).combinesRules) return;
+  const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
+  const hasSiteRules = apps.find(({ name }) => name === app)?.protections.some((rule) => rule.port === 0);
+  if (usesNewFields || hasSiteRules)
+    throw new CoveyError(
+      'refused',
+      `This change to the protection of ${app} needs a newer version of covey on the nodes.`,
+      {
+        hint: 'Finish the upgrade of the cluster, and try again.',
+      },
+    );
 }

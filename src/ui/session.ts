@@ -1,10 +1,11 @@
 import type { PlanReply__Output as PlanReply } from '../generated/covey/v1/PlanReply.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
+import type { ProtectRequest } from '../generated/covey/v1/ProtectRequest.ts';
 import type { UpRequest } from '../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { readProgressWarning, warningFields } from '../lib/warnings.ts';
 import type { PeerConnection } from '../rpc/connection.ts';
-import { assertPeerSupported } from '../rpc/peer-support.ts';
+import { assertPeerSupported, assertProtectSupported } from '../rpc/peer-support.ts';
 import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
@@ -60,6 +61,10 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
   async function* runUp(request: object, signal: AbortSignal) {
     yield* stream('Up', await withUploadedSource(peers, request, signal), signal);
   }
+  async function* runProtect(request: ProtectRequest, signal: AbortSignal) {
+    await assertProtectSupported({ connection: await peers.connection(), signal }, request);
+    yield* stream('Protect', request, signal);
+  }
   /** The browser plans each `Up` before it runs, so this also keeps it away from a peer that is too old. */
   async function planUp(request: UpRequest, signal: AbortSignal) {
     await assertPeerSupported({ connection: await peers.connection(), signal });
@@ -92,6 +97,7 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
       if (method === 'Drain') return runDrainOperation(calls, request, signal);
       if (method === 'Drill') return runExclusiveDrill(request, signal);
       if (method === 'Up') return runUp(request, signal);
+      if (method === 'Protect') return runProtect(request, signal);
       if (method === 'Preview') return runPreviewOperation({ ...calls, stream }, request, signal);
       return stream(method, request, signal);
     }),

@@ -1,10 +1,10 @@
-import { findProtectionRule } from '../app/protection.ts';
 import type { DrillTarget } from '../drill/connections/client.ts';
 import type { DrillFailure, DrillSummary } from '../drill/report.ts';
 import { type DrillSite, drillSiteUrl, selectDrillSites } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError, nodeNotFoundError } from '../lib/errors.ts';
+import { isPublicRequest, siteRulesOf } from '../render/protection.ts';
 
 /** Requests per second. */
 export const DEFAULT_DRILL_RATE = 50;
@@ -135,7 +135,7 @@ export function drillSitesOf(app: App, path: string | undefined): DrillSite[] {
 /** A drill sends no credentials, so it would take covey's own rejection for the app's response. */
 function assertPublicSite({ name, protections = [] }: App, site: DrillSite): void {
   const [path = ''] = site.path.split('?');
-  if (findProtectionRule(protections, site.host, path) === undefined) return;
+  if (isPublicRequest(siteRulesOf(protections), site.host, path)) return;
   const message = `Cannot run a drill on ${drillSiteUrl(site)}: the site is protected, so the requests would not reach ${name}.`;
   throw new CoveyError('refused', message, {
     hint: `Choose a public path with \`covey debug drill ${name} --path PATH\`, or make the site public with \`covey domain unprotect ${name}\`.`,

@@ -43,7 +43,7 @@ export function fakeCore(directory: string): PeerCore {
     nodeSettings: {},
     metrics: new Registry(),
     signal: closing.signal,
-    consul: { client: { raw: {} }, kv, locks: {}, members: {}, registration: {} },
+    consul: { client: { raw: {} }, kv, locks: {}, members: {}, registration: {}, checkProofKey: () => 'key' },
     docker: {},
     store: { root: directory, snapshots: async () => [] },
     // Any TLS material enables the jobs that copy certificates.

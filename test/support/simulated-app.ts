@@ -71,7 +71,7 @@ function deploy(name: string, app: SimulatedApp | undefined, services: Services,
       members: [],
       settings: requested.settings,
     });
-    const admitted = admitAccess({}, { ...requested, release }, next);
+    const admitted = admitAccess({}, { ...requested, release, members: [] }, next);
     const closed = withClosedEntrances(requested, admitted);
     if (closed === undefined) {
       const record = commit(name, old, admitted, { deployScope });

@@ -179,7 +179,7 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
           {hasSeveralHosts(addresses) && (
             <small>
               {t(
-                'While the app is private, a page on one of its hosts usually cannot call another one (CORS).',
+                'While the app is private, a page on one of its hosts can call another one only with cookies (CORS).',
               )}
             </small>
           )}

@@ -54,7 +54,7 @@ function SetupProtection({ app }: { app: App }) {
             {hasSeveralHosts(app.urls) && (
               <p>
                 {t(
-                  'While the app is private, a page on one of its hosts usually cannot call another one (CORS).',
+                  'While the app is private, a page on one of its hosts can call another one only with cookies (CORS).',
                 )}
               </p>
             )}

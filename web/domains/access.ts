@@ -1,5 +1,5 @@
 import type { SiteProtection__Output as SiteProtection } from '../../src/generated/covey/v1/SiteProtection.ts';
-import { coversHost, findProtectionRule, splitProtectedSite } from '../../src/render/protection.ts';
+import { coversHost, rulesForPath, siteRulesOf, splitProtectedSite } from '../../src/render/protection.ts';
 import { isUnderWildcard } from '../../src/render/wildcards.ts';
 import { t } from '../i18n.ts';
 
@@ -18,7 +18,8 @@ export function rulesOfSite(
   site: string,
 ): { rule: SiteProtection | undefined; narrower: SiteProtection[] } {
   const { host, path } = splitProtectedSite(site.toLowerCase());
-  const found = findProtectionRule(protections, host, path || '/');
+  const [first] = rulesForPath(siteRulesOf(protections), host, path || '/');
+  const found = protections.find((each) => each.site === first?.site);
   const narrower = protections.filter((each) => {
     const other = splitProtectedSite(each.site);
     const sharesHost = coversHost(other.host, host) || coversHost(host, other.host);
@@ -29,7 +30,7 @@ export function rulesOfSite(
       (other.path !== path || isUnderWildcard(other.host, host))
     );
   });
-  return { rule: typeof found === 'object' ? found : undefined, narrower };
+  return { rule: found, narrower };
 }
 
 /** Returns the rules for a published port, or for a range such as `5000-5010`. */

@@ -40,8 +40,8 @@ export const FRENCH_CATALOG: Readonly<Record<string, string>> = {
     'Sur chaque site, votre navigateur demande d’abord des identifiants. Créez un mot de passe, ou utilisez le nom d’utilisateur covey-login avec votre jeton covey.',
   'The protection also blocks mobile apps, webhooks, and calls from the app to its own domains via another node, a proxy or a NAT.':
     'La protection bloque aussi les applications mobiles, les webhooks et les appels de l’application à ses propres domaines via un autre nœud, un proxy ou un NAT.',
-  'While the app is private, a page on one of its hosts usually cannot call another one (CORS).':
-    'Tant que l’application est privée, une page de l’un de ses hôtes ne peut généralement pas en appeler un autre (CORS).',
+  'While the app is private, a page on one of its hosts can call another one only with cookies (CORS).':
+    'Tant que l’application est privée, une page de l’un de ses hôtes ne peut en appeler un autre qu’avec des cookies (CORS).',
   'Create a password': 'Créer un mot de passe',
   'Open to everyone': 'Ouvrir à tous',
   'Deploy the upgrade': 'Déployer la mise à niveau',

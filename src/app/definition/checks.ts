@@ -7,9 +7,6 @@ import { isAppStopped, stoppedSiteIndexes } from '../stopped.ts';
 /** The User-Agent header of the requests with which a peer monitors sites. */
 export const SITE_CHECK_USER_AGENT = 'covey-site-check';
 
-/** The User-Agent headers of Consul's checks and of the peer's. */
-export const SITE_CHECK_USER_AGENTS: readonly string[] = ['Consul Health Check', SITE_CHECK_USER_AGENT];
-
 /** The health checks that are registered with Consul for an app, on its master. */
 export interface AppChecks {
   urls: string[];

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { restrictedSitesOf } from '../protection.ts';
 import { uploadOriginSchema } from './upload-origin.ts';
 
 /** A directory that `covey up` uploaded, or a branch on a git server. */
@@ -135,7 +136,7 @@ export const releaseSettingsSchema = z.object({
   owner: z.string().optional(),
   /** Open questions get their default answers. The answers become part of the settings. */
   acceptDefaults: z.boolean().optional(),
-  /** The sites of the app's protection rules. */
+  /** The sites that the app's rules restrict. */
   protectedSites: z.array(z.string()).optional(),
   /** True if the settings have a default domain that the app does not serve yet. */
   isDefaultDomainNew: z.boolean().optional(),
@@ -150,7 +151,7 @@ interface RecordFields {
   owner?: string | null | undefined;
   settings?: AppSettings | null | undefined;
   domains?: readonly string[] | undefined;
-  protection?: readonly { site: string }[] | null | undefined;
+  protection?: readonly { site: string; public?: boolean | undefined }[] | null | undefined;
 }
 
 /** Returns the settings with which a record's release is fetched, or undefined if it has none. */
@@ -166,7 +167,7 @@ export function releaseSettingsOf(
     app,
     settings,
     ...(owner && { owner }),
-    ...(protection?.length ? { protectedSites: protection.map(({ site }) => site) } : {}),
+    ...(protection?.length ? { protectedSites: restrictedSitesOf(protection) } : {}),
     ...(isDefaultDomainNew && { isDefaultDomainNew }),
   };
 }

@@ -69,7 +69,7 @@ export async function analyzeDirectory(
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
     const protectedSites = [
       ...(app.stored?.protectedSites ?? []),
-      ...(changes.protect ?? []).map(parseProtectedSite),
+      ...(changes.protect ?? []).map((site) => parseProtectedSite(site)),
     ];
     const release = {
       app: name,

@@ -1,8 +1,7 @@
 import { Command } from 'commander';
-import { findProtectionRule } from '../../app/protection.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { SiteProtection__Output as SiteProtection } from '../../generated/covey/v1/SiteProtection.ts';
-import { splitProtectedSite } from '../../render/protection.ts';
+import { rulesForPath, siteRulesOf, splitProtectedSite } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
@@ -132,8 +131,8 @@ export function domainListText({
 /** Returns who may open `HOST[:PORT][/PATH]`. */
 function siteAccessText(address: string, protections: readonly SiteProtection[]): string {
   const { host, path } = splitProtectedSite(address);
-  const rule = findProtectionRule(protections, host.replace(/:\d+$/, ''), path);
-  return typeof rule === 'object' ? accessText(rule) : 'public';
+  const rules = rulesForPath(siteRulesOf(protections), host.replace(/:\d+$/, ''), path);
+  return rules.map(accessText).join(', and ') || 'public';
 }
 
 function baseCommand(): Command {

@@ -1,6 +1,8 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { parseClientAddresses } from '../../app/client-addresses.ts';
 import { parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
+import type { ProtectRequest } from '../../generated/covey/v1/ProtectRequest.ts';
+import { assertProtectSupported } from '../../rpc/peer-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { listApps, resolveAppName } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
@@ -11,52 +13,59 @@ import {
   addSiteAccessFlags,
   printSiteLogin,
   protectionsText,
-  type RequestedSiteAccess,
   readSiteAccess,
   type SiteAccessFlags,
 } from './site-access.ts';
 
 const protectHelp = `
 Without a site, protects all sites of the app, including those added later.
-Without a flag, generates a password. With only \`--from\`, rejects all other
-clients. Running the command again replaces the addresses and the password, and
-ends all sessions. No container is restarted.
+A path alone applies to all of its hosts. Without a flag, generates a password.
+
+A restriction adds to the existing ones: a client must satisfy the other part of
+the site's rule, and the rules of wider sites. New addresses replace the rule's
+addresses. A new password or \`--sign-in\` replaces its credentials, and ends its
+sessions. No container is restarted.
 
 Examples:
   covey domain protect shop
   covey domain protect shop staging.example.com --sign-in
-  covey domain protect shop shop.example.com/admin --ask-password
+  covey domain protect shop /admin --ask-password
   covey domain protect wiki --from 100.64.0.0/10
-  covey domain protect wiki --from office --sign-in
+  covey domain protect wiki --from office --sign-in --both
+  covey domain protect wiki --from office --sign-in --either
   covey domain protect shop 5432 --from office`;
 
 const unprotectHelp = `
 Without a site, makes all sites public. A port stays protected unless named.
+With a site, removes its rule, and the rules of wider sites still apply.
 
 Examples:
   covey domain unprotect shop
   covey domain unprotect shop staging.example.com
+  covey domain unprotect shop /webhook --public
   covey domain unprotect shop 5432`;
 
-interface Options extends SiteAccessFlags {
-  from?: string[];
+interface OperationOptions {
   plan?: boolean;
   wait?: boolean;
 }
 
-/** `site` may be a port number. */
-interface AccessChange extends RequestedSiteAccess {
-  app: string;
-  site: string;
+interface ProtectOptions extends SiteAccessFlags, OperationOptions {
   from?: string[];
+  both?: boolean;
+  either?: boolean;
+  exception?: boolean;
+  replace?: boolean;
+  keepLogin?: boolean;
+  inherit?: boolean;
 }
 
-const ONLY_ADDRESSES: RequestedSiteAccess = { access: 'addresses', password: '' };
+const LOGIN_OPTIONS = ['signIn', 'password', 'askPassword'];
 
 function siteCommand(name: string): Command {
   return new Command(name)
     .argument('<app>', APP_HELP)
-    .argument('[site]', 'one site as HOST[/PATH], or a TCP port (default: all sites of the app)')
+    .argument('[site]', 'HOST[/PATH], /PATH on all hosts, or a TCP port (default: all sites of the app)')
     .option('--plan', PLAN_HELP)
     .option('--wait', WAIT_HELP);
 }
@@ -65,33 +74,55 @@ export function protectCommand(): Command {
   return addSiteAccessFlags(siteCommand('protect'))
     .option(
       '--from <address>',
-      'admit this address, network (CIDR) or address list without a password (repeatable)',
+      'admit this address, network (CIDR) or address list (repeatable)',
       collectRepeatedOption,
+    )
+    .addOption(
+      new Option('--both', 'require a listed address and the password or sign-in').conflicts('either'),
+    )
+    .option(
+      '--either',
+      'admit the listed addresses without the password or sign-in, and other clients with it',
+    )
+    .option('--exception', 'apply only this rule to the site, instead of the wider ones too')
+    .option('--no-exception', 'apply the wider rules to the site too')
+    .option('--replace', "drop the parts of the site's rule that this command does not name")
+    .addOption(
+      new Option('--keep-login', "keep the rule's password or sign-in, and its sessions").conflicts(
+        LOGIN_OPTIONS,
+      ),
+    )
+    .addOption(
+      new Option(
+        '--inherit',
+        "remove the site's rule or public exception, so that the wider rules apply",
+      ).conflicts([...LOGIN_OPTIONS, ...['from', 'both', 'either', 'exception', 'replace', 'keepLogin']]),
     )
     .description("restrict an app's sites or ports to some addresses, a password or covey's sign-in")
     .addHelpText('after', protectHelp)
-    .action(async (name: string, typed: string | undefined, options: Options, command: Command) => {
+    .action(async (name: string, typed: string | undefined, options: ProtectOptions, command: Command) => {
       const site = typed ?? '';
       const from = parseClientAddresses(options.from ?? []);
-      const hasLogin =
-        from.length === 0 || Boolean(options.signIn || options.password || options.askPassword);
+      const access = accessWithoutNewLogin(options);
       const isPort = parseProtectedPort(site) !== undefined;
       if (site !== '' && !isPort) parseProtectedSite(site);
-      if (isPort && hasLogin)
+      const { both, either, exception, replace = false } = options;
+      if (isPort && (access !== 'addresses' || both || either || exception))
         command.error('error: a port needs `--from`, and cannot have a password or the sign-in');
       await withPeer(command, async (session) => {
         const app = await resolveAppName(name, session);
-        const requested = hasLogin ? await readSiteAccess(options, session.signal) : ONLY_ADDRESSES;
-        await changeAccess(session, { app, site, from, ...requested }, options);
+        const requested = access ? { access, password: '' } : await readSiteAccess(options, session.signal);
+        const fields = {
+          ...((both || either) && { requiresBoth: Boolean(both) }),
+          ...(exception !== undefined && { exception }),
+        };
+        await changeAccess(session, { app, site, from, replace, ...fields, ...requested }, options);
         if (options.plan) return;
-        if (from.length > 0 && !session.json)
-          print(
-            hasLogin
-              ? `Clients other than ${from.join(', ')} must sign in:`
-              : `Only these clients are admitted: ${from.join(', ')}`,
-          );
-        if (hasLogin) printSiteLogin(requested, options, session);
+        // The password is shown only once, so no further call may precede it.
+        if (access === undefined) printSiteLogin(requested, options, session);
         if (session.json) return;
+        if (isPort) print(`Only these clients are admitted: ${from.join(', ')}`);
+        else await printRules(session, app, 'Protected');
         print(
           isPort
             ? 'Connections that are already open are not closed.'
@@ -101,25 +132,48 @@ export function protectCommand(): Command {
     });
 }
 
+/** Returns the access of a command that sets no password and no sign-in, or undefined for one that does. */
+function accessWithoutNewLogin(options: ProtectOptions): string | undefined {
+  if (options.signIn || options.password || options.askPassword) return undefined;
+  if (options.inherit) return 'inherit';
+  if (options.keepLogin) return 'unchanged';
+  if (options.from?.length) return 'addresses';
+  return options.both || options.either || options.exception === false ? 'unchanged' : undefined;
+}
+
 export function unprotectCommand(): Command {
   return siteCommand('unprotect')
+    .option('--public', 'open the site to everyone although a wider rule covers it, as for a webhook')
     .description("make an app's protected sites, or one of its ports, public")
     .addHelpText('after', unprotectHelp)
-    .action(async (name: string, site: string | undefined, options: Options, command: Command) => {
-      await withPeer(command, async (session) => {
-        const app = await resolveAppName(name, session);
-        await changeAccess(session, { app, site: site ?? '', access: 'public', password: '' }, options);
-        if (site !== undefined || options.plan || session.json) return;
-        const { protections = [] } = (await listApps(session)).find((each) => each.name === app) ?? {};
-        if (protections.length > 0) print(`Still protected: ${sanitizeLine(protectionsText(protections))}`);
-      });
-    });
+    .action(
+      async (
+        name: string,
+        site: string | undefined,
+        options: OperationOptions & { public?: boolean },
+        command: Command,
+      ) => {
+        await withPeer(command, async (session) => {
+          const app = await resolveAppName(name, session);
+          const exception = options.public && { exception: true };
+          await changeAccess(session, { app, site: site ?? '', access: 'public', ...exception }, options);
+          if (!options.plan && !session.json) await printRules(session, app, 'Still protected');
+        });
+      },
+    );
 }
 
 async function changeAccess(
   session: CliSession,
-  change: AccessChange,
-  { plan = false, wait = false }: Options,
+  change: ProtectRequest,
+  { plan = false, wait = false }: OperationOptions,
 ): Promise<void> {
+  await assertProtectSupported(session, change);
   await runOperationOnPeer(session, clusterMethods.Protect, { ...change, wait, planOnly: plan });
+}
+
+/** Prints the rules that the app has now, because a command combines with the existing ones. */
+async function printRules(session: CliSession, app: string, heading: string): Promise<void> {
+  const { protections = [] } = (await listApps(session)).find((each) => each.name === app) ?? {};
+  if (protections.length > 0) print(`${heading}: ${sanitizeLine(protectionsText(protections))}`);
 }

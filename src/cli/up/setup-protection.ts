@@ -68,7 +68,7 @@ export async function deployPrivately(
       },
     );
   }
-  print(`\n${app} is private. Your browser first asks for this login, at each of its sites:`);
+  print(`\n${app} is private. Your browser first asks for this login:`);
   printSiteLogin(access, {}, session);
   return true;
 }
@@ -91,7 +91,7 @@ export async function openingLines(
     '',
     `The protection also blocks mobile apps, webhooks, and ${blockedCalls}.`,
     ...(hasSeveralHosts(urls)
-      ? ["A page on one of the app's hosts usually cannot call another one (CORS)."]
+      ? ["A page on one of the app's hosts can call another one only with cookies (CORS)."]
       : []),
     'When you have finished the setup, or if it needs one of these, open the app to everyone:',
     `  covey domain unprotect ${app}${site}`,

@@ -66,10 +66,10 @@ export function printSiteLogin(
 /** Returns the site or the port of a rule, as `covey domain protect` accepts it. */
 export const protectedTargetOf = ({ site, port }: SiteProtection): string => (port ? String(port) : site);
 
-/** Returns who is admitted. Examples: `password`, `only office`, `office, or sign-in`. */
-export function accessText({ method, from = [] }: SiteProtection): string {
+/** Returns who is admitted. Examples: `password`, `only office`, `office, or sign-in`, `office and sign-in`. */
+export function accessText({ method, from = [], requiresBoth }: SiteProtection): string {
   if (method === 'addresses') return `only ${from.join(', ')}`;
-  return from.length === 0 ? method : `${from.join(', ')}, or ${method}`;
+  return from.length === 0 ? method : `${from.join(', ')}${requiresBoth ? ' and' : ', or'} ${method}`;
 }
 
 /** Example: `all sites (sign-in), shop.example.com/admin (password), port 5432 (only office)`. */
@@ -77,6 +77,7 @@ export const protectionsText = (protections: readonly SiteProtection[] = []): st
   protections
     .map((rule) => {
       const target = rule.port ? `port ${rule.port}` : rule.site === '*' ? 'all sites' : rule.site;
-      return `${target} (${accessText(rule)})`;
+      const isException = rule.exception && rule.method !== 'public';
+      return `${target} (${accessText(rule)}${isException ? ', as an exception' : ''})`;
     })
     .join(', ');

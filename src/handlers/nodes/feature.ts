@@ -130,6 +130,7 @@ export function nodesHandler({ memory }: Pick<ClusterContext, 'memory'>): RpcHan
     nodes: nodeRows({ ...clusterHealth(memory), apps: recordedAppsIn(memory.view()) }),
     checksProxyLabels: true,
     checksAddresses: true,
+    combinesRules: true,
   });
 }
 

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { networkInterfaces } from 'node:os';
 import { MAINTENANCE_PREFIX } from '../../app/keys.ts';
 import { proxySteps } from '../../engine/actions/table.ts';
 import { siteAccessSocket } from '../../proxy/caddy/access-subrequest.ts';
@@ -26,7 +25,17 @@ import { openSiteHandler } from './site-protection/single-sign-on.ts';
  * switches maintenance mode, and checks each request for a protected site or a private preview.
  */
 export function routesFeature(
-  { config, settings, consul: { locks }, docker, store, proxies, watched, cluster, engine }: Core,
+  {
+    config,
+    settings,
+    consul: { locks, checkProofKey },
+    docker,
+    store,
+    proxies,
+    watched,
+    cluster,
+    engine,
+  }: Core,
   { admission, authenticateTokenId }: AccessFeature,
   { vault }: SecretsFeature,
   { compose }: ReleasesFeature,
@@ -43,10 +52,7 @@ export function routesFeature(
       return issuer === undefined ? undefined : sites[0];
     },
     addressLists: settings.addressLists.get,
-    checkSources: () => [
-      ...Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
-      ...config.publicAddresses,
-    ],
+    checkProofKey,
     isOwnCall: createOwnCallCheck({
       nodeAddresses: () => [
         ...(watched.view.get()?.members ?? []).flatMap(({ name, address }) => (name === node ? address : [])),

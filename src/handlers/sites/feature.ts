@@ -27,7 +27,7 @@ const CHANGING_STEPS: readonly Action['kind'][] = [
 export function sitesFeature(core: Core, ingress: IngressFeature): SitesFeature {
   const { config, consul, gossip, proxies } = core;
   const { node, memory, logger } = core.cluster;
-  const probe = createSiteProbe(proxyPathsOf(config).haproxy);
+  const probe = createSiteProbe(proxyPathsOf(config).haproxy, consul.checkProofKey);
   const monitor = createSiteMonitor({
     node,
     memory,

@@ -2,6 +2,12 @@ import { once } from 'node:events';
 import { readlink } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
+import {
+  CHECK_PROOF_HEADER,
+  type CheckProofKey,
+  checkedAddressOf,
+  checkProofFor,
+} from '../../lib/check-proof.ts';
 import { OFFLOAD_SERVER_NAME } from '../../proxy/caddy/offloaded.ts';
 import {
   ignoreLateError,
@@ -38,7 +44,15 @@ const MISDIRECTED = 421;
 export const CADDY_UNREACHABLE = 'Caddy is unreachable';
 
 /** Creates a probe that connects only to this node's Caddy, so it needs no DNS and no trusted CA. */
-export function createSiteProbe(links: CaddySocketLinks, timeoutMs: number = PROBE_TIMEOUT_MS): SiteProbe {
+export function createSiteProbe(
+  links: CaddySocketLinks,
+  proofKey: CheckProofKey,
+  timeoutMs: number = PROBE_TIMEOUT_MS,
+): SiteProbe {
+  const headersFor = (url: URL) => ({
+    [CHECK_PROOF_HEADER]: checkProofFor(proofKey(), checkedAddressOf(url)),
+  });
+
   async function connectToCaddy(isTls: boolean, signal: AbortSignal): Promise<Socket | undefined> {
     let socket: Socket | undefined;
     try {
@@ -57,7 +71,8 @@ export function createSiteProbe(links: CaddySocketLinks, timeoutMs: number = PRO
   /** Behind a trusted proxy, a site serves its clients even if it has no certificate. */
   async function requestAsOffloaded(url: URL, signal: AbortSignal): Promise<SiteExchange> {
     const socket = await connectToCaddy(true, signal);
-    const exchange = socket ? await requestSite(socket, url, signal, OFFLOAD_SERVER_NAME) : {};
+    const options = { servername: OFFLOAD_SERVER_NAME, headers: headersFor(url) };
+    const exchange = socket ? await requestSite(socket, url, signal, options) : {};
     return exchange.response?.status === MISDIRECTED ? {} : exchange;
   }
 
@@ -67,7 +82,7 @@ export function createSiteProbe(links: CaddySocketLinks, timeoutMs: number = PRO
       const isTls = url.protocol === 'https:';
       const socket = await connectToCaddy(isTls, deadline);
       if (!socket) return { state: 'failed', cause: CADDY_UNREACHABLE };
-      const direct = await requestSite(socket, url, deadline);
+      const direct = await requestSite(socket, url, deadline, { headers: headersFor(url) });
       const exchange = isTls && !direct.certificate ? await requestAsOffloaded(url, deadline) : direct;
       const { certificate, response } = exchange;
       if (!response && deadline.aborted && (!isTls || certificate))

@@ -36,12 +36,17 @@ export const ignoreLateError = (): void => undefined;
 
 const serverNameOf = ({ hostname }: URL): string => (isIP(hostname.replace(/^\[|\]$/g, '')) ? '' : hostname);
 
+interface SiteRequestOptions {
+  servername?: string;
+  headers?: Readonly<Record<string, string>>;
+}
+
 /** Requests a URL over an open connection, and closes the connection. Never throws. */
 export async function requestSite(
   connection: Socket,
   url: URL,
   signal: AbortSignal,
-  servername: string = serverNameOf(url),
+  { servername = serverNameOf(url), headers: extraHeaders = {} }: SiteRequestOptions = {},
 ): Promise<SiteExchange> {
   const exchange: SiteExchange = {};
   let socket = connection;
@@ -53,7 +58,7 @@ export async function requestSite(
       await once(tls, 'secureConnect', { signal });
       exchange.certificate = tls.getPeerX509Certificate();
     }
-    const { statusCode: status = 0, headers } = await readResponseHead(socket, url, signal);
+    const { statusCode: status = 0, headers } = await readResponseHead(socket, url, extraHeaders, signal);
     return { ...exchange, response: { status, headers } };
   } catch {
     return exchange; // The missing fields show the stage that failed.
@@ -62,11 +67,22 @@ export async function requestSite(
   }
 }
 
-async function readResponseHead(socket: Socket, url: URL, signal: AbortSignal): Promise<IncomingMessage> {
+async function readResponseHead(
+  socket: Socket,
+  url: URL,
+  headers: object,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
   const outgoing = request({
     createConnection: () => asHttpConnection(socket),
     path: `${url.pathname}${url.search}`,
-    headers: { Host: url.hostname, 'User-Agent': SITE_CHECK_USER_AGENT, Accept: '*/*', Connection: 'close' },
+    headers: {
+      Host: url.hostname,
+      'User-Agent': SITE_CHECK_USER_AGENT,
+      Accept: '*/*',
+      Connection: 'close',
+      ...headers,
+    },
     auth: url.username === '' ? undefined : percentDecode(`${url.username}:${url.password}`),
     maxHeaderSize: MAX_HEADER_BYTES,
   });

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { userSettingsOf } from '../../app/model.ts';
+import { restrictedSitesOf } from '../../app/protection.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { formatDomain } from '../../app/settings/domain.ts';
 import type { AppSource, DomainSetting } from '../../app/settings/settings.ts';
@@ -84,7 +85,7 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
     adopted: settings.adopted ?? false,
     ignoredLabels: settings.ignored_labels ?? [],
     startFirst: settings.start_first ?? [],
-    protectedSites: record.protection?.map(({ site }) => site) ?? [],
+    protectedSites: restrictedSitesOf(record.protection),
     volumes: record.volumes,
     canRefuseDataRisks: true,
     urls: siteUrls(record),

@@ -44,6 +44,7 @@ import type { NodeProxies } from '../../proxy/node-proxies.ts';
 import { type OutageCertificates, serveOutagePage } from '../../proxy/outage-page.ts';
 import { proxyPathsOf } from '../../proxy/paths.ts';
 import { probeCheckSite } from '../../proxy/probe-check-site.ts';
+import { isPublicInEveryApp } from '../../proxy/protection.ts';
 import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
 import { linkIdInServerName } from '../../render/haproxy/links.ts';
@@ -210,6 +211,7 @@ export async function startProxies(deps: {
     pages: paths.caddy.pages,
     storage: openCaddyStorage(config.caddyStorage),
     cache: outageCertificates,
+    isPublic: (host, path) => isPublicInEveryApp(view(), host, path),
     logger,
   });
 

@@ -1,8 +1,14 @@
+import type { JsonObject } from '../../lib/json.ts';
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
 import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
-import { identityRoutes, saveIdentityHandler } from './identity-headers.ts';
-import { ACCESS_VARIABLE, isPending, NO_STORE } from './protection.ts';
+import {
+  hasIdentityHeader,
+  identityRoutes,
+  removeClientIdentityHandler,
+  saveIdentityHandler,
+} from './identity-headers.ts';
+import { ACCESS_VARIABLE, isAdmitted, isPending, NO_STORE } from './protection.ts';
 
 /** Returns the socket on which the peer decides whether a request may reach a protected site. */
 export const siteAccessSocket = (run: string): string => `${run}/site-access.sock`;
@@ -37,18 +43,22 @@ export const ACCESS_STATUS = {
 /** The names of covey's cookies at a site contain this text. */
 export const ACCESS_COOKIE_PREFIX = 'covey-access-';
 
+/** Invokes the named route `accessCheckRoute`. */
+export const CHECK_ACCESS = { handler: 'invoke', name: 'covey-access' };
+
 /**
  * Returns the route that asks the peer about a protected request, as `forward_auth` does, and then
  * passes the user's identity to the app.
  */
-export function accessCheckRoute(run: string): ConditionalRoute {
+export function accessCheckRoute(run: string): JsonObject {
   const { app, host, method, uri, client, forwardedFor } = ACCESS_REQUEST_HEADERS;
-  const sessionCookie = '{http.reverse_proxy.header.Set-Cookie}';
   const admit = [
-    { handle: [{ handler: 'vars', [ACCESS_VARIABLE]: 'admitted' }, saveIdentityHandler] },
     {
-      match: [{ not: [{ vars: { [sessionCookie]: [''] } }] }],
-      handle: [{ handler: 'headers', response: { add: { 'Set-Cookie': [sessionCookie] } } }],
+      handle: [
+        { handler: 'vars', [ACCESS_VARIABLE]: 'admitted' },
+        saveIdentityHandler,
+        { handler: 'copy_response_headers', include: ['Set-Cookie'] },
+      ],
     },
   ];
   const check = {
@@ -80,12 +90,41 @@ export function accessCheckRoute(run: string): ConditionalRoute {
       { match: { status_code: [ACCESS_STATUS.healthCheck] }, routes: [statusOnly] },
     ],
   };
-  const routes = [{ match: [isPending], handle: [check] }, ...identityRoutes];
-  return { match: [isForProtectedApp], handle: [{ handler: 'subroute', routes }] };
+  const routes = [{ match: [isPending], handle: [check] }, ...identityRoutes, keepOutOfSharedCaches];
+  return { handle: [{ handler: 'subroute', routes }] };
 }
+
+/** A CDN would otherwise serve the cached response to other clients. */
+const keepOutOfSharedCaches = {
+  match: [isAdmitted],
+  handle: [
+    {
+      handler: 'headers',
+      response: {
+        deferred: true,
+        add: { 'Cache-Control': ['private'] },
+        delete: ['*Cdn-Cache-Control', 'Surrogate-Control'],
+        replace: { 'Cache-Control': [{ search_regexp: '(?i)\\bpublic\\b', replace: 'private' }] },
+      },
+    },
+  ],
+};
 
 /** Also matches a request that the peer is not asked about. */
 const isForProtectedApp = { not: [{ vars: { [ACCESS_VARIABLE]: [''] } }] };
+
+/**
+ * Returns the routes that precede the directives of every site. A public app loses a client's identity
+ * headers too, because it may still trust them from the time when it was protected.
+ */
+export const siteAccessRoutes = (hasProtectedSites: boolean): ConditionalRoute[] => [
+  {
+    match: [hasIdentityHeader, ...(hasProtectedSites ? [isForProtectedApp] : [])],
+    handle: [removeClientIdentityHandler],
+  },
+  ...(hasProtectedSites ? [{ match: [isForProtectedApp] as const, handle: [CHECK_ACCESS] }] : []),
+  ...stripCredentialsRoutes,
+];
 
 const deleteAuthorization = { handle: [{ handler: 'headers', request: { delete: ['Authorization'] } }] };
 
@@ -114,13 +153,17 @@ const statusOnly = {
   ],
 };
 
+/** The start of a covey token at each of its three alignments in Base64, followed by the rest. */
+const ENCODED_TOKEN = '(?:Y292ZXlf|NvdmV5X|jb3ZleV)[A-Za-z0-9+/]{102}';
+const COVEY_CREDENTIALS = `^(?i:basic) +(?:${btoa(`${SITE_LOGIN_NAME}:`)}|.*${ENCODED_TOKEN})`;
+
 /**
  * Remove covey's credentials from a request. They run for public sites too: a browser also sends
  * the credentials to other apps on the same host, and after a site has become public.
  */
-export const stripCredentialsRoutes: readonly ConditionalRoute[] = [
+const stripCredentialsRoutes: readonly ConditionalRoute[] = [
   {
-    match: [{ header_regexp: { Authorization: { pattern: `^(?i:basic) +${btoa(`${SITE_LOGIN_NAME}:`)}` } } }],
+    match: [{ header_regexp: { Authorization: { pattern: COVEY_CREDENTIALS } } }],
     ...deleteAuthorization,
   },
   {

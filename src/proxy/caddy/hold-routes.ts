@@ -11,12 +11,18 @@ import {
 } from '../../render/haproxy/hold.ts';
 import { MAINTENANCE_TEXT } from '../../render/haproxy/outage.ts';
 import { RELAY_HEADER, relaySocket } from '../../render/haproxy/shared-hosts.ts';
+import { CLOSED_APP_VARIABLE } from '../../render/site-markers.ts';
 import { divertMarkerName, stayMarkerName } from '../cutover/diversions.ts';
-import { accessCheckRoute, stripCredentialsRoutes } from './access-subrequest.ts';
+import { accessCheckRoute, CHECK_ACCESS, siteAccessRoutes } from './access-subrequest.ts';
 import { type ConditionalRoute, combineRoutes } from './conditional-route.ts';
 import { isDurableHandler } from './durable.ts';
 import { isOffloaded } from './offloaded.ts';
-import { isAdmittedByPeer, isProtectedSitesHandler, protectionMarkerRoutes } from './protection.ts';
+import {
+  isAdmittedByPeer,
+  isPending,
+  isProtectedSitesHandler,
+  protectionMarkerRoutes,
+} from './protection.ts';
 import { isAccessLoggersHandler, withWriteLogging } from './write-log.ts';
 
 /** The directories that the routes for request holding use. */
@@ -105,8 +111,18 @@ export const namedHoldRoutes = (
     ],
   },
   [SERVE_MAINTENANCE_PAGE.name]: {
-    handle: [{ handler: 'subroute', routes: unavailableRoutes(paths.pages) }],
+    handle: [
+      {
+        handler: 'subroute',
+        routes: [
+          // A request that was held too long has not been checked yet.
+          ...(hasProtectedSites ? [{ match: [isPending], handle: [CHECK_ACCESS] }] : []),
+          ...unavailableRoutes(paths.pages),
+        ],
+      },
+    ],
   },
+  ...(hasProtectedSites && { [CHECK_ACCESS.name]: accessCheckRoute(paths.run) }),
 });
 
 /** Returns the named route that relays a request to the node of another app on the same host. */
@@ -138,7 +154,12 @@ function withDiversionFirst(site: JsonObject): JsonObject {
   if (mark === undefined) {
     const variables = handlers.filter(({ handler }) => handler === 'vars');
     const isRelayed = variables.some((handler) => RELAY_VARIABLE in handler);
-    return isRelayed ? { ...site, routes: [{ handle: [...variables, RELAY] }] } : site;
+    if (isRelayed) return { ...site, routes: [{ handle: [...variables, RELAY] }] };
+    const app = variables.find((handler) => CLOSED_APP_VARIABLE in handler)?.[CLOSED_APP_VARIABLE];
+    if (app === undefined) return site;
+    // A site that serves the maintenance page holds no requests, but is still protected.
+    const check = { handle: [{ handler: 'vars', [HOLD_MARKER_VARIABLE]: app }, CHECK_ACCESS] };
+    return { ...site, routes: [...protectionMarkerRoutes(handlers), check, ...inner] };
   }
   const moved = [isAppMarkerHandler, isProtectedSitesHandler, isAccessLoggersHandler, isDurableHandler];
   const others = inner.map((route) => ({
@@ -178,8 +199,7 @@ function divertRoute({ run }: HoldRoutePaths, hasProtectedSites: boolean): JsonO
         { handler: 'headers', request: { delete: [FORWARDED_HEADER] } },
       ],
     },
-    ...(hasProtectedSites ? [accessCheckRoute(run)] : []),
-    ...stripCredentialsRoutes,
+    ...siteAccessRoutes(hasProtectedSites),
   ]);
 }
 

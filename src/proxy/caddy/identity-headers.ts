@@ -64,7 +64,8 @@ const setHeadersRoute = (field: IdentityField): JsonObject => ({
   ],
 });
 
-const removeClientHeaders: JsonObject = {
+/** Removes the identity headers that a client has sent, in any spelling. */
+export const removeClientIdentityHandler: JsonObject = {
   handler: 'headers',
   request: {
     delete: RESERVED_HEADERS,
@@ -72,8 +73,24 @@ const removeClientHeaders: JsonObject = {
   },
 };
 
-/** Replace the client's identity headers with the signed-in user, if there is one. */
-export const identityRoutes: readonly JsonObject[] = [
-  { handle: [removeClientHeaders] },
-  ...FIELDS.map(setHeadersRoute),
+const OTHER_NAMES = [
+  ...['Remote-Groups', 'X-Forwarded-Groups', 'X-Auth-Request-Groups'],
+  ...['X-Webauth-Name', 'X-Webauth-Groups', 'X-Webauth-Role'],
 ];
+
+/**
+ * Matches a request with an identity header, by its exact name. The patterns above would slow down every
+ * request of a public site. Caddy itself drops the headers that have an underscore in their name.
+ */
+export const hasIdentityHeader: JsonObject = {
+  not: [
+    {
+      header: Object.fromEntries(
+        [...Object.values(APP_HEADERS).flat(), ...OTHER_NAMES].map((name) => [name, null]),
+      ),
+    },
+  ],
+};
+
+/** Pass the signed-in user to the app, if there is one. */
+export const identityRoutes: readonly JsonObject[] = FIELDS.map(setHeadersRoute);

@@ -29,10 +29,13 @@ const policies = z.array(
 /** On status 421, browsers retry on a new connection (RFC 9110, 15.5.20). */
 const misdirected = { handle: [{ handler: 'static_response', status_code: 421 }], terminal: true };
 
+/** Caddy would respond with status 200 and an empty page. */
+const notFound = { handle: [{ handler: 'static_response', status_code: 404 }], terminal: true };
+
 /**
  * Responds with 421 instead of an empty page if this Caddy has no site for a host. Browsers reuse a
  * connection to one site for another if its certificate covers both (RFC 9113, 9.1.1), and HAProxy
- * has routed that connection to the first site's node.
+ * has routed that connection to the first site's node. A path that no site serves gets 404.
  *
  * Also restricts a site that requires client certificates to connections made for its own hosts.
  * Caddy would restrict all sites as soon as one requires them, which breaks a proxy in front of
@@ -40,20 +43,17 @@ const misdirected = { handle: [{ handler: 'static_response', status_code: 421 }]
  */
 export function withMisdirectedRoutes(server: Server): { routes: object[]; strict_sni_host?: false } {
   const served = server.routes.map(hostsOf).filter(({ hosts }) => hosts.length > 0);
-  // This route comes last. A request that its host's site does not handle gets an empty page, as
-  // Caddy does by default. List only those hosts, because every load would have to parse a list of
-  // all hosts.
+  // These routes come last. List only the hosts that have sites for some paths, because every load
+  // would have to parse a list of all hosts.
   const partlyHandled = new Set(served.filter(({ handlesAll }) => !handlesAll).flatMap(({ hosts }) => hosts));
-  const unknown =
-    partlyHandled.size === 0
-      ? misdirected
-      : { ...misdirected, match: [{ not: [{ host: [...partlyHandled] }] }] };
+  const otherHosts = { ...misdirected, match: [{ not: [{ host: [...partlyHandled] }] }] };
+  const unserved = partlyHandled.size === 0 ? [misdirected] : [otherHosts, notFound];
   const all = policies.parse(server.tls_connection_policies ?? []);
   const guarded = all.flatMap(({ client_authentication, match: { sni } }) =>
     client_authentication ? [sni] : [],
   );
   const named = all.flatMap(({ match: { sni } }) => sni);
-  const routes = [...server.routes, ...(served.length > 0 ? [unknown] : [])];
+  const routes = [...server.routes, ...(served.length > 0 ? unserved : [])];
   // If a policy applies to all hosts, they are unknown here, so leave the check to Caddy.
   if (guarded.length === 0 || guarded.some((hosts) => hosts.length === 0)) return { routes };
   return { routes: [...guarded.map((hosts) => guard(hosts, named)), ...routes], strict_sni_host: false };

@@ -1,11 +1,7 @@
 import { isJsonObject, type JsonObject } from '../../lib/json.ts';
-import {
-  EVERY_SITE,
-  PROTECTED_SITES_VARIABLE,
-  parseSiteMarkers,
-  splitProtectedSite,
-} from '../../render/protection.ts';
-import { addressRoutes, isAdmittedByAddress, isRejectedByAddress, REJECT_ADDRESS } from './address-rules.ts';
+import { EVERY_SITE } from '../../render/protection.ts';
+import { PROTECTED_SITES_VARIABLE, parseSiteMarkers } from '../../render/site-markers.ts';
+import { isAdmittedByAddress, isRejectedByAddress, REJECT_ADDRESS, verdictRoutes } from './address-rules.ts';
 
 /**
  * The Caddy variable that is `pending` from the start of a protected site until admission. It is `public`
@@ -15,7 +11,7 @@ export const ACCESS_VARIABLE = 'covey_access';
 export const isPending = { vars: { [ACCESS_VARIABLE]: ['pending'] } };
 
 /** Matches a request that the peer or the client's address has admitted to a protected site. */
-const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
+export const isAdmitted: JsonObject = { vars: { [ACCESS_VARIABLE]: ['admitted'] } };
 
 /** Matches a request that the peer has admitted. It no longer has its credentials. */
 export const isAdmittedByPeer: JsonObject = { ...isAdmitted, not: [isAdmittedByAddress] };
@@ -25,14 +21,13 @@ export function protectionMarkerRoutes(siteHandlers: readonly JsonObject[]): Jso
   const listed = siteHandlers.find(isProtectedSitesHandler)?.[PROTECTED_SITES_VARIABLE];
   if (listed === undefined) return [];
   const markers = parseSiteMarkers(String(listed));
-  const sites = markers.map(({ site }) => site);
   const mark = (state: string) => ({ handler: 'vars', [ACCESS_VARIABLE]: state });
-  const byAddress = markers.some(({ networks }) => networks)
-    ? [{ handler: 'subroute', routes: addressRoutes(markers, mark('admitted')) }]
-    : [];
-  const handle = [mark('pending'), ...byAddress];
-  if (sites.includes(EVERY_SITE)) return [{ handle }];
-  return [{ handle: [mark('public')] }, { match: sites.map(matchSite), handle }];
+  const isAlwaysForPeer = markers.every(
+    ({ site, addresses, public: isPublic }) => site === EVERY_SITE && !addresses && !isPublic,
+  );
+  if (isAlwaysForPeer) return [{ handle: [mark('pending')] }];
+  const routes = verdictRoutes(markers, { admitted: mark('admitted'), public: mark('public') });
+  return [{ handle: [mark('pending'), { handler: 'subroute', routes }] }];
 }
 
 /** Whether the handler sets the variable that lists an app's protected sites. */
@@ -41,17 +36,6 @@ export const isProtectedSitesHandler = (handler: JsonObject): boolean =>
 
 /** Whether the JSON text of a route contains one of `protectionMarkerRoutes`. */
 export const hasProtectionMarker = (routeText: string): boolean => routeText.includes(`"${ACCESS_VARIABLE}"`);
-
-/**
- * Matches every request that an app could read as one for the site: its decoded path contains the
- * first segment of the site's path, or is encoded twice. The peer then decides exactly.
- */
-function matchSite(site: string): JsonObject {
-  const { host, path } = splitProtectedSite(site);
-  if (path === '') return { host: [host] };
-  const segment = (path.split('/')[1] ?? '').replace(/\W/g, '\\$&');
-  return { host: [host], vars_regexp: { '{http.request.uri.path}': { pattern: `(?i)${segment}|%` } } };
-}
 
 export const NO_STORE = { 'Cache-Control': ['no-store'] };
 

@@ -78,7 +78,7 @@ export function withExactHostsFirst(routes: readonly object[], scheme: 'http' | 
   return routes.toSpliced(
     first,
     0,
-    ...stop(local, { handler: 'static_response', status_code: 200 }),
+    ...stop(local, { handler: 'static_response', status_code: 404 }),
     ...stop(remote, { handler: 'static_response', status_code: 421 }),
   );
 }

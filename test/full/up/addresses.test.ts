@@ -123,7 +123,7 @@ it('admits the clients of an address list through every node', async () => {
     'no address list office',
   );
   await covey('cluster', 'config', 'set', 'addresses.office', `${ownAddress},2001:db8::/32`);
-  await covey('domain', 'protect', APP, OFFICE_HOST, '--from', 'office');
+  await covey('domain', 'protect', APP, OFFICE_HOST, '--from', 'office', '--exception');
   await covey('domain', 'protect', APP, `${OFFICE_PORT}`, '--from', 'office');
   await expectOnlyOffice();
   expect(await covey('domain', 'list', APP)).toContain(`port ${OFFICE_PORT} (only office)`);
@@ -170,6 +170,7 @@ it('protects a domain that is added later, and retains all rules in a rollback',
     'office',
     '--yes',
   );
+  await covey('domain', 'protect', APP, host, '--keep-login', '--exception');
   expect(await fetchPage('node3', host, '/release')).toBe('one\n');
   await covey('rollback', APP, '--code-only', '--yes');
   expect((await record(APP))?.domains).not.toContain(host);
@@ -252,6 +253,7 @@ it('asks other clients for the password, and keeps the ports protected when the 
     '--from',
     ELSEWHERE,
     '--password',
+    '--exception',
     '--wait',
   );
   const authorization = `Basic ${btoa(`covey-login:${/Password: +(\w+)/.exec(output)?.[1]}`)}`;

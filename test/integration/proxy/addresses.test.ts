@@ -10,6 +10,7 @@ import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
 import { createSiteAccessCheck } from '../../../src/handlers/routes/site-protection/access-check.ts';
 import { serveSiteAccess } from '../../../src/handlers/routes/site-protection/access-server.ts';
 import { hashSitePassword } from '../../../src/handlers/routes/site-protection/passwords.ts';
+import { CHECK_PROOF_HEADER, checkProofFor } from '../../../src/lib/check-proof.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
@@ -123,6 +124,27 @@ const baseApps = (): Record<string, TestApp> => ({
     urls: ['https://shared.test/api', 'https://shared.test/api/*'],
     fields: { settings: {}, protection: [only('shared.test/api', 'office')] },
   },
+  blog: {
+    urls: ['https://blog.test', 'https://www.blog.test', 'http://vpn.test'],
+    fields: {
+      protection: [
+        { site: 'blog.test', id: 'c3', password_hash: hash, adds: true },
+        {
+          site: 'vpn.test',
+          id: 'd4',
+          password_hash: hash,
+          from: ['office'],
+          requires_both: true,
+          adds: true,
+        },
+        { ...only('*/admin', 'office', addressOf('admin')), adds: true },
+        { ...only('*/admin/root', addressOf('admin'), addressOf('stranger')), adds: true },
+        { site: '*/admin/ajax.php', id: 'e5', password_hash: NO_PASSWORD, public: true },
+        { site: 'blog.test/Hook', id: 'f6', password_hash: NO_PASSWORD, public: true },
+        { ...only('blog.test/hook/log', 'office'), adds: true },
+      ],
+    },
+  },
   ports: portsApp(),
   foreign: { fields: { haproxy: portEntry('foreign', {}, { peer_port: PORTS.plain }, web) } },
 });
@@ -184,7 +206,7 @@ async function startAccessServer(): Promise<void> {
     webUi: () => undefined,
     isOwnCall: async () => false,
     addressLists: () => lists,
-    checkSources: () => [addressOf('admin')],
+    checkProofKey: () => 'key',
   });
   accessServer = await serveSiteAccess(
     check,
@@ -316,7 +338,14 @@ beforeAll(async () => {
   await startAccessServer();
   setOffice('office');
   expect(await apply()).toEqual([]);
-  const urls = ['wiki.test', 'shop.test', 'b.wild.test', 'shared.test/api'];
+  const urls = [
+    'wiki.test',
+    'shop.test',
+    'b.wild.test',
+    'shared.test/api',
+    'www.blog.test',
+    'blog.test/Hook',
+  ];
   const statuses = () => Promise.all(urls.map((url) => statusOf('office', `https://${url}`)));
   await vi.waitFor(async () => expect(await statuses()).toEqual(urls.map(() => 200)), 60_000);
 });
@@ -340,6 +369,7 @@ describe('a site', () => {
       { 'x-forwarded-for': `${office}, ${addressOf('stranger')}`, 'covey-passed-on': '1' },
       { 'x-forwarded-for': `${office}, ${addressOf('cdn')}`, 'x-forwarded-proto': 'https' },
       { 'user-agent': 'Consul Health Check', 'covey-client': addressOf('admin') },
+      { [CHECK_PROOF_HEADER]: 'forged' },
       basic(NO_PASSWORD),
     ];
     for (const url of ['http://wiki.test', 'https://wiki.test', 'https://shared.test/api/x'])
@@ -432,9 +462,9 @@ describe('a site', () => {
     }
   });
 
-  it("reports its status to the node's own health check", async () => {
-    const headers = { 'user-agent': 'Consul Health Check' };
-    expect(await visit('admin', 'https://wiki.test/', { headers })).toMatchObject({
+  it("reports its status to the cluster's health check, from any address", async () => {
+    const headers = { [CHECK_PROOF_HEADER]: checkProofFor('key', 'wiki.test/') };
+    expect(await visit('stranger', 'https://wiki.test/', { headers })).toMatchObject({
       status: 200,
       body: 'ok',
     });
@@ -454,6 +484,67 @@ describe('a site', () => {
       statusOf('stranger', 'https://shop.test/'),
     ]);
     expect(statuses).toEqual([200, 200, 200, 200, 403, 403, 403, 503]);
+  });
+});
+
+describe('combined rules', () => {
+  /** The client, the URL, and its status without and with the password. */
+  const CASES: [Client, string, number, number][] = [
+    ['office', 'https://blog.test/admin', 401, 200],
+    ['stranger', 'https://blog.test/admin', 403, 403],
+    ['stranger', 'https://blog.test/', 401, 200],
+    ['stranger', 'https://www.blog.test/', 200, 200],
+    ['stranger', 'https://www.blog.test/Admin', 403, 403],
+    ['office', 'https://www.blog.test/admin', 200, 200],
+    ['office', 'https://www.blog.test/admin/root', 403, 403],
+    ['stranger', 'https://www.blog.test/admin/root', 403, 403],
+    ['admin', 'https://www.blog.test/admin/root', 200, 200],
+    ['office', 'http://vpn.test/', 401, 200],
+    ['stranger', 'http://vpn.test/', 403, 403],
+    ['stranger', 'https://blog.test/admin/ajax.php?to=/../x', 200, 200],
+    ['stranger', 'https://blog.test/admin/ajax.php.bak', 403, 403],
+    ['stranger', 'https://blog.test/Hook/a.b/', 200, 200],
+    ['stranger', 'https://blog.test/Hooks', 401, 200],
+    ['stranger', 'https://blog.test/Hook/log', 403, 403],
+    ['office', 'https://blog.test/Hook/log', 200, 200],
+  ];
+
+  it.each(CASES)(
+    'give the client %s at %s the status %i, and %i with the password',
+    async (client, url, ...expected) => {
+      expect([
+        await statusOf(client, url),
+        await statusOf(client, url, { headers: basic(PASSWORD) }),
+      ]).toEqual(expected);
+    },
+  );
+
+  it.each<[Client, string, number]>([
+    ['stranger', '/Hook/a%20b', 200],
+    ['stranger', '/Hook/a%2Fb;v=1', 200],
+    ['stranger', '/hook', 401],
+    ['stranger', '/%48ook', 401],
+    ['stranger', '//Hook', 401],
+    ['stranger', '/Hook%2Fx', 401],
+    ['stranger', '/Hook;x', 401],
+    ['stranger', '/Hook/..%20/x', 401],
+    ['stranger', '/Hook/%c0%ae%c0%ae/x', 401],
+    ['stranger', '/Hook/../x', 400],
+    ['stranger', '/Hook/%252e%252e%5cx', 400],
+    ['stranger', '/Hook/..;/x', 400],
+    ['stranger', '/Hook/%6cog', 403],
+    ['stranger', '/admin/ajax.php/../users.php', 400],
+    ['office', '/hook/log', 401],
+  ])('give the client %s at the unusual path %s the status %i', async (client, path, status) => {
+    expect(await statusOf(client, `https://blog.test${path}`)).toBe(status);
+  });
+
+  it('need the peer only to ask for a password', async () => {
+    await accessServer?.close();
+    onTestFinished(startAccessServer);
+    expect(await Promise.all(CASES.map(([client, url]) => statusOf(client, url)))).toEqual(
+      CASES.map(([, , status]) => (status === 401 ? 503 : status)),
+    );
   });
 });
 

@@ -118,11 +118,14 @@ const caddyLink = (scheme: string) => join(node.run, `../haproxy/caddy-${scheme}
 
 const peer = fakePeers({
   ProbeSite: (_, { url = '' }) => {
-    const probe = createSiteProbe({
-      run: node.run,
-      caddyHttp: caddyLink('http'),
-      caddyHttps: caddyLink('https'),
-    });
+    const probe = createSiteProbe(
+      {
+        run: node.run,
+        caddyHttp: caddyLink('http'),
+        caddyHttps: caddyLink('https'),
+      },
+      () => 'key',
+    );
     return probeSiteHandler(memory, probe)({ url }, call);
   },
   ServedCertificates: (_, { app = '' }) =>

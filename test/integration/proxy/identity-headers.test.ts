@@ -73,11 +73,13 @@ beforeAll(async () => {
     shared: [{ site: '*', id: 'c', password_hash: await hashSitePassword(PASSWORD) }],
     mixed: [{ site: 'mixed.test/admin', id: 'd' }],
     open: undefined,
+    own: undefined,
   };
   const apps = Object.entries(protections).map(([name, protection]) => {
     const domains = [`${name}.test`, `www.${name}.test`];
     const urls = domains.map((host) => `https://${host}`);
-    const caddyfile = `${urls.join(', ')} {\n\treverse_proxy ${upstream.address}\n}`;
+    const auth = `forward_auth ${upstream.address} {\n\t\turi /?remote-user=carl\n\t\tcopy_headers Remote-User\n\t}`;
+    const caddyfile = `${urls.join(', ')} {\n\t${name === 'own' ? auth : ''}\n\treverse_proxy ${upstream.address}\n}`;
     const source = { repo_url: `https://git.example.com/${name}`, branch: 'master' };
     const record = {
       ...source,
@@ -186,6 +188,12 @@ it.each(['mixed.test/', 'mixed.test/blog/admin', 'www.mixed.test'])(
   },
 );
 
-it('passes the headers of a client to a public app', async () => {
-  expect(withValue(await received('open.test', FORGED), 'forged')).toHaveLength(IDENTITY_HEADERS.length);
+it.each(IDENTITY_HEADERS)('removes %s for a public app, which may still trust it', async (name) => {
+  for (const spelling of [name, name.replaceAll('-', '_')])
+    expect(withValue(await received('open.test', forge([spelling])), 'forged')).toEqual([]);
+});
+
+it("passes the user from the forward_auth of an app's own CADDYFILE", async () => {
+  const headers = await received('own.test', FORGED);
+  expect([headers['remote-user'], withValue(headers, 'forged')]).toEqual(['carl', []]);
 });

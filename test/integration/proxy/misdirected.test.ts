@@ -97,7 +97,7 @@ it.each([
     expect(await requestOver('a.example.com', 'elsewhere.example.com:443')).toEqual(misdirected);
     expect(await requestOver('b.example.com', '192.0.2.8')).toEqual(misdirected);
     // The host has a site on this node, but the site does not cover this path.
-    expect(await requestOver('a.example.com', 'c.example.com')).toEqual({ status: 200, body: '' });
+    expect(await requestOver('a.example.com', 'c.example.com')).toEqual({ status: 404, body: '' });
   },
 );
 

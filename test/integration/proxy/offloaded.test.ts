@@ -148,7 +148,7 @@ beforeAll(async () => {
   const viewer = () => ({ name: 'anna', user: 'anna', role: 'viewer', tokenId: 'id' }) as const;
   const check = createSiteAccessCheck({
     addressLists: () => new Map(),
-    checkSources: () => [],
+    checkProofKey: () => 'key',
     view: () => view,
     loadSigner: async () => signer,
     authenticateToken: viewer,
@@ -201,7 +201,7 @@ describe.each(NODES)('through %s', (node) => {
     ['both.test', 200, `https ${CLIENT}`],
     ['BOTH.test.:443', 200, `https ${CLIENT}`],
     ['path.test/app', 200, 'app'],
-    ['path.test/other', 200, ''],
+    ['path.test/other', 404, ''],
     ['a.wild.test', 200, 'wildcard'],
     ['exact.wild.test', 200, 'exact'],
     ['mutual.test', 421, ''],
@@ -269,7 +269,7 @@ it.each([
     join(settings.state, 'haproxy/caddy-http.sock'),
     join(settings.state, 'haproxy/caddy-https.sock'),
   ];
-  const probe = createSiteProbe({ run, caddyHttp, caddyHttps });
+  const probe = createSiteProbe({ run, caddyHttp, caddyHttps }, () => 'key');
   expect(await probe(new URL(url), () => false, AbortSignal.timeout(15_000))).toEqual(expected);
 });
 

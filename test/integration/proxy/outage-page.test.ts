@@ -72,7 +72,13 @@ beforeAll(async () => {
     await applyOn(name, 'master');
   }
   const storage = openCaddyStorage(join(entry.data, 'caddy'));
-  outagePage = await serveOutagePage({ ...entry, storage, cache, logger: createLogger({ level: 'silent' }) });
+  outagePage = await serveOutagePage({
+    ...entry,
+    storage,
+    cache,
+    isPublic: (_, path) => path !== '/private',
+    logger: createLogger({ level: 'silent' }),
+  });
   // Caddy issues the certificates in the background.
   for (const app of Object.keys(sites).filter((name) => name !== 'hanging'))
     await vi.waitFor(() => visit('https', app), 15_000);

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
+import { request as httpsRequest } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
 import { createSiteAccessCheck } from '../../../src/handlers/routes/site-protection/access-check.ts';
@@ -11,6 +13,7 @@ import { serveSiteAccess } from '../../../src/handlers/routes/site-protection/ac
 import { hashSitePassword } from '../../../src/handlers/routes/site-protection/passwords.ts';
 import { createSiteSigner } from '../../../src/handlers/routes/site-protection/signing.ts';
 import { createSiteProbe } from '../../../src/handlers/sites/probe.ts';
+import { CHECK_PROOF_HEADER, checkedAddressOf, checkProofFor } from '../../../src/lib/check-proof.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
@@ -22,7 +25,6 @@ import { dockerGateway } from '../../support/gateway.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
 import { type Scheme, upgrade, visitAt } from './direct-client.ts';
-import { get } from './http-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 import { httpUpstream, listening, type Upstream, type UpstreamRequest } from './upstream.ts';
@@ -54,7 +56,7 @@ function authenticate(isValid: boolean) {
 async function startAccessServer(name: NodeName): Promise<void> {
   const check = createSiteAccessCheck({
     addressLists: () => new Map(),
-    checkSources: () => [],
+    checkProofKey: () => 'key',
     view: () => view,
     loadSigner: async () => createSiteSigner('key'),
     authenticateToken: (token) => authenticate(token === TOKEN),
@@ -67,7 +69,14 @@ async function startAccessServer(name: NodeName): Promise<void> {
 }
 
 /** `lines` are further directives of the app's site. */
-type TestApp = { master?: NodeName; urls: string[]; protection?: object[]; lines?: string; fields?: object };
+type TestApp = {
+  master?: NodeName;
+  urls: string[];
+  protection?: object[];
+  lines?: string;
+  fields?: object;
+  isInMaintenance?: boolean;
+};
 
 const withPassword = (site: string) => ({ site, id: 'a1', password_hash: hash });
 
@@ -90,6 +99,7 @@ const baseApps = (): Record<string, TestApp> => ({
     protection: [{ site: '*.wild.test', id: 'b2' }, withPassword('open.test/admin')],
   },
   front: { urls: ['https://shared.test'] },
+  only: { urls: ['https://only.test/v1', 'https://only.test/v1/*'] },
   api: {
     master: 'n2',
     urls: ['https://shared.test/api', 'https://shared.test/api/*'],
@@ -120,7 +130,9 @@ async function apply(changes: Record<string, TestApp> = {}, hold?: HoldState): P
   const next = viewOf({
     apps,
     members: NODES.map((name) => ({ name, address: nodes[name].address })),
-    maintenance: [],
+    maintenance: Object.keys(changes)
+      .filter((name) => changes[name]?.isInMaintenance)
+      .map((name) => `maintenance/${name}`),
     holds: holdValue ? [{ key: 'covey/hold/shop', value: holdValue, modifyIndex: index }] : [],
   });
   view = next;
@@ -183,7 +195,7 @@ it.each([
   ['https://SHOP.test:443/', 401],
   ['https://shop.test/static', 401],
   ['https://shop.test/.well-known/acme-challenge/../../x', 401],
-  ['http://plain.test/', 401],
+  ['http://plain.test/', 403],
   ['http://shop.test/', 308],
   ['https://Any.Wild.test/', 401],
   ['https://open.test/', 200],
@@ -196,7 +208,10 @@ it.each([
   ['https://open.test/x/../admin', 400],
   ['https://open.test/x/%2e%2e/admin', 400],
   ['https://open.test/admin/../x', 400],
+  ['https://open.test/;a%2fb/admin', 401],
   ['https://shared.test/', 200],
+  ['https://only.test/v1/x', 200],
+  ['https://only.test/other', 404],
   ['https://shared.test/x/../api/y', 401],
 ])('a request for %s without credentials gets %i', async (url, status) => {
   expect(await statusOf(url, { 'covey-uri': '/', 'covey-host': 'open.test' })).toBe(status);
@@ -204,7 +219,6 @@ it.each([
 
 it.each([
   ['https://shop.test', PASSWORD],
-  ['http://plain.test', PASSWORD],
   ['https://open.test/admin', PASSWORD],
   ['https://a.wild.test', TOKEN],
   ['https://shared.test/api/x', TOKEN],
@@ -225,7 +239,11 @@ it.each([
 
 it("the app's cookies are set next to the session, which no other host accepts", async () => {
   const { headers } = await visit('https://shop.test/?set-cookie=own%3D1', basic(PASSWORD));
-  expect(headers['set-cookie']).toEqual([expect.stringMatching(/^__Host-.*HttpOnly.*Secure/), 'own=1']);
+  expect(headers['set-cookie']).toEqual([
+    expect.stringMatching(/^__Host-.*HttpOnly.*Secure$/),
+    expect.stringMatching(/HttpOnly.*Secure; Domain=shop.test$/),
+    'own=1',
+  ]);
   const cookie = await sessionOf('https://shop.test', PASSWORD);
   expect(await statusOf('https://www.shop.test', { cookie })).toBe(401);
 });
@@ -238,8 +256,15 @@ it("a public app on a shared host receives none of covey's credentials", async (
 
 it('a large body and large headers pass the check', async () => {
   const headers = { ...basic(PASSWORD), cookie: `own=${'x'.repeat(12_000)}` };
-  const request = { host: 'plain.test', url: '/', method: 'POST', headers, body: 'x'.repeat(500_000) };
-  const { body } = await get({ port: await nodes.n2.port(80) }, request);
+  const options = {
+    host: nodes.n2.address,
+    servername: 'shop.test',
+    rejectUnauthorized: false,
+    agent: false,
+  };
+  const outgoing = httpsRequest({ ...options, method: 'POST', headers: { ...headers, host: 'shop.test' } });
+  const [response] = await once(outgoing.end('x'.repeat(500_000)), 'response');
+  const body = await text(response);
   expect(JSON.parse(body)).toMatchObject({ method: 'POST', headers: { 'content-length': '500000' } });
 });
 
@@ -249,19 +274,68 @@ it('a WebSocket opens with the password', async () => {
   socket.close();
 });
 
+const checkHeaders = (url: string, key = 'key') => ({
+  'user-agent': 'Consul Health Check',
+  [CHECK_PROOF_HEADER]: checkProofFor(key, checkedAddressOf(new URL(url))),
+});
+
 it("a Consul check learns the app's status and nothing else", async () => {
-  const consul = { 'user-agent': 'Consul Health Check' };
-  expect(await visit('https://shop.test/', consul)).toMatchObject({ status: 200, body: 'ok' });
-  expect(await visit('https://shop.test/?status=500', consul)).toMatchObject({ status: 500, body: 'failed' });
-  const redirect = await visit('https://shop.test/?status=302&location=/secret', consul);
+  const check = (url: string) => visit(url, checkHeaders(url));
+  expect(await check('https://shop.test/')).toMatchObject({ status: 200, body: 'ok' });
+  expect(await check('https://shop.test/?status=500')).toMatchObject({ status: 500, body: 'failed' });
+  const redirect = await check('https://shop.test/?status=302&location=/secret');
   expect([redirect.body, redirect.headers.location]).toEqual(['ok', undefined]);
-  expect(await statusOf('https://shop.test/other', consul)).toBe(401);
-  expect(await visit('https://shop.test/host', consul)).toMatchObject({ status: 418 });
+  expect(await check('https://shop.test/other')).toMatchObject({ status: 401 });
+  expect(await check('https://shop.test/host')).toMatchObject({ status: 418 });
+});
+
+it.each([
+  ['no proof', { 'user-agent': 'Consul Health Check' }],
+  ['the proof of another cluster', checkHeaders('https://shop.test/', 'other')],
+  ['the proof for another address', checkHeaders('https://shop.test/host')],
+])('a request that resembles a check but has %s does not reach the app', async (_, headers) => {
+  expect(await statusOf('https://shop.test/', headers)).toBe(401);
+});
+
+it('a password is not accepted over plain HTTP', async () => {
+  const { status, headers } = await visit('http://plain.test/', basic(PASSWORD));
+  expect([status, headers['www-authenticate']]).toEqual([403, undefined]);
+});
+
+it('a user signs in with their own name and their token, which no app receives', async () => {
+  for (const url of ['https://a.wild.test/', 'https://open.test/', 'https://shared.test/'])
+    expect(await received(url, basic(TOKEN, 'anna'))).not.toHaveProperty('authorization');
+});
+
+it('a shared cache may not store a protected response, but may store a public one', async () => {
+  const query = '?cache-control=public,max-age=60&cdn-cache-control=max-age=60';
+  const { headers } = await visit(`https://open.test/admin${query}`, basic(PASSWORD));
+  expect([headers['cache-control'], headers['cdn-cache-control']]).toEqual([
+    'private,max-age=60, private',
+    undefined,
+  ]);
+  expect((await visit(`https://open.test/${query}`)).headers['cache-control']).toBe('public,max-age=60');
+});
+
+it("the maintenance page is shown only to a site's admitted clients", async () => {
+  await writeFile(join(nodes.n1.pages, 'index.html'), 'Back soon');
+  onTestFinished(() => rm(join(nodes.n1.pages, 'index.html')));
+  onTestFinished(async () => void (await apply()));
+  const wild = { urls: [], ...baseApps().wild, isInMaintenance: true };
+  expect(await apply({ wild })).toEqual([]);
+  const page = { status: 503, body: 'Back soon' };
+  expect(await statusOf('https://open.test/admin')).toBe(401);
+  expect(await visit('https://open.test/admin', basic(PASSWORD))).toMatchObject(page);
+  expect(await visit('https://open.test/')).toMatchObject(page);
 });
 
 function probeSite(url: string, timeoutMs?: number, run = nodes.n1.run) {
   const link = (scheme: Scheme) => join(nodes.n1.run, `../haproxy/caddy-${scheme}.sock`);
-  const probe = createSiteProbe({ run, caddyHttp: link('http'), caddyHttps: link('https') }, timeoutMs);
+  const probe = createSiteProbe(
+    { run, caddyHttp: link('http'), caddyHttps: link('https') },
+    () => 'key',
+    timeoutMs,
+  );
   return probe(new URL(url), ({ hostname }) => hostname === 'open.test', new AbortController().signal);
 }
 

@@ -6,12 +6,13 @@ import { expect, it } from 'vitest';
 import { createConsulClient } from '../../../src/consul/client.ts';
 import { createServiceRegistry } from '../../../src/consul/registration.ts';
 import { registerStep } from '../../../src/engine/actions/routes.ts';
+import { checkProofFor } from '../../../src/lib/check-proof.ts';
 import type { StepFakes } from '../../support/steps.ts';
 
 /**
  * Returns the requests that a fake agent receives. A real agent does not report check intervals.
  */
-async function recordRequests(internalCertificates: boolean): Promise<unknown[]> {
+async function recordRequests(internalCertificates: boolean, proofKey?: () => string): Promise<unknown[]> {
   const requests: unknown[] = [];
   const agent = createServer(async (request, response) => {
     requests.push([request.method, request.url, JSON.parse(await text(request))]);
@@ -19,7 +20,7 @@ async function recordRequests(internalCertificates: boolean): Promise<unknown[]>
   }).listen(0, '127.0.0.1');
   await once(agent, 'listening');
   const client = createConsulClient({ host: '127.0.0.1', port: (agent.address() as AddressInfo).port });
-  const deps = { registration: createServiceRegistry(client), internalCertificates } as StepFakes;
+  const deps = { registration: createServiceRegistry(client, proofKey), internalCertificates } as StepFakes;
   const action = {
     kind: 'register' as const,
     name: 'foo_master.12345',
@@ -70,3 +71,10 @@ it.each<[string, boolean, object]>([
     ]);
   },
 );
+
+it('each HTTP check carries the proof for its own address', async () => {
+  const checks = ['a.example.com/', 'a.example.com/ping'].map((address) => ({
+    header: { 'Covey-Check': [checkProofFor('key', address)] },
+  }));
+  expect(await recordRequests(false, () => 'key')).toMatchObject([['PUT', expect.any(String), { checks }]]);
+});

@@ -54,7 +54,7 @@ describe('the diversion route of a site', () => {
     const { match, handle } = JSON.parse(
       JSON.stringify(namedHoldRoutes('https', paths, isProtected)['covey-aside']),
     );
-    expect(match).toHaveLength(isProtected ? 5 : 4);
+    expect(match).toHaveLength(isProtected ? 6 : 5);
     for (const route of handle[0].routes) expect(match).toEqual(expect.arrayContaining(route.match));
   });
 

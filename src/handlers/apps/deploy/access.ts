@@ -7,11 +7,13 @@ import { closeWidenedEntrances } from '../../../app/entrances/safe-settings.ts';
 import { userSettingsOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { assertNodesHaveVersion, reportedPeers } from '../../../cluster/node-support.ts';
+import { assertRulesSupported } from '../../routes/index.ts';
 import type { AdmittedDeploy, DeployDeps, InspectedDeploy, RequestedDeploy } from './stages.ts';
 
 /**
  * Returns the deploy's record with the requested and the inherited rules, and the change to check.
- * @throws CoveyError `refused` if the master cannot report the ports of a protected app's new code
+ * @throws CoveyError `refused` if the master cannot report the ports of a protected app's new code, or a
+ * node cannot enforce its new rules
  */
 export function admitAccess(
   { gossip }: Pick<DeployDeps, 'gossip'>,
@@ -39,6 +41,7 @@ export function admitAccess(
     isCopy: original?.isCopy,
     isCodeOnly: operation.deployScope !== undefined,
   });
+  assertRulesSupported(reportedPeers(gossip, members), old?.protection, inherited.protection);
   return { record: inherited, access: change };
 }
 

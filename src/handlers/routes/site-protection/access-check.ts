@@ -1,14 +1,15 @@
 import { isIP } from 'node:net';
-import { appChecksOf, SITE_CHECK_USER_AGENTS } from '../../../app/definition/checks.ts';
-import {
-  findProtectionRule,
-  isAddressOnly,
-  type ProtectionRule,
-  rulesForHost,
-} from '../../../app/protection.ts';
+import { appChecksOf } from '../../../app/definition/checks.ts';
+import { isAddressOnly, type ProtectionRule } from '../../../app/protection.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../../cluster/view.ts';
 import { serviceCheckUrls } from '../../../consul/registration.ts';
+import {
+  CHECK_PROOF_HEADER,
+  type CheckProofKey,
+  checkedAddressOf,
+  isValidCheckProof,
+} from '../../../lib/check-proof.ts';
 import { isInNetworks } from '../../../lib/ip-addresses.ts';
 import { memoizeByObject } from '../../../lib/memoize.ts';
 import { ACCESS_STATUS } from '../../../proxy/caddy/access-subrequest.ts';
@@ -16,26 +17,34 @@ import { ADDRESS_REJECTION_TEXT } from '../../../proxy/caddy/address-rules.ts';
 import { withNextSites } from '../../../proxy/cutover/next-sites.ts';
 import { type AddressLists, resolveClientAddresses } from '../../../render/client-addresses.ts';
 import { holdId } from '../../../render/haproxy/hold.ts';
-import { coversHost, EVERY_SITE, splitProtectedSite } from '../../../render/protection.ts';
+import {
+  coversHost,
+  ruleForOwnCalls,
+  rulesForHost,
+  rulesForRequest,
+  splitProtectedSite,
+} from '../../../render/protection.ts';
+import { checkCredentials, isAdmission } from './credentials.ts';
 import type { OwnCallCheck } from './own-calls.ts';
-import { type CheckSitePassword, createSitePasswordCheck } from './password-attempts.ts';
+import { createSitePasswordCheck } from './password-attempts.ts';
+import { preflightResponse } from './preflight.ts';
 import {
   ACCESS_UNAVAILABLE,
   type AccessResponse,
-  credentialsPrompt,
+  CREDENTIALS_NEED_TLS,
   MALFORMED_REQUEST,
-  TOO_MANY_ATTEMPTS,
 } from './responses.ts';
-import { admit, newSession, type ProtectedRequest, sessionsOf } from './sessions.ts';
-import { checkSignIn, type SignInDeps } from './sign-in.ts';
+import { admit } from './sessions.ts';
+import type { SignInDeps } from './sign-in.ts';
 import type { LoadSiteSigner } from './signing.ts';
-import { credentialsOf, type SiteRequest } from './site-request.ts';
+import type { SiteRequest } from './site-request.ts';
 
 /** Returns the hosts and URIs of the app's HTTP checks, without schemes and ports. */
 const checkedAddressesOf = memoizeByObject((record: AppRecord): ReadonlySet<string> => {
-  const { urls, definition } = appChecksOf(record);
+  // A stopped app has no Consul checks, but `covey domain check` still requests its sites.
+  const { urls, definition } = appChecksOf({ ...record, stopped: undefined });
   const parsed = [...urls, ...serviceCheckUrls(definition)].flatMap((url) => URL.parse(url) ?? []);
-  return new Set(parsed.map(({ hostname, pathname, search }) => `${hostname}${pathname}${search}`));
+  return new Set(parsed.map(checkedAddressOf));
 });
 
 export interface SiteAccessDeps extends SignInDeps {
@@ -43,8 +52,7 @@ export interface SiteAccessDeps extends SignInDeps {
   loadSigner: LoadSiteSigner;
   isOwnCall: OwnCallCheck;
   addressLists: () => AddressLists;
-  /** Returns the addresses from which this node's health checks can arrive. */
-  checkSources: () => readonly string[];
+  checkProofKey: CheckProofKey;
 }
 
 /** Decides on a request. It throws if it cannot decide, and the request is then rejected. */
@@ -68,57 +76,54 @@ const protectedAppsOf = memoizeByObject((view: ClusterView) => {
 });
 
 export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
-  const checkPassword = createSitePasswordCheck();
+  const credentialDeps = { ...deps, checkPassword: createSitePasswordCheck() };
+
+  /** Decides on a request that its address alone does not admit to these rules. */
+  async function checkClient(
+    request: SiteRequest,
+    { app, view, unmet }: { app: NamedRecord; view: ClusterView; unmet: readonly ProtectionRule[] },
+  ): Promise<AccessResponse> {
+    if (unmet.some((rule) => isAddressOnly(rule) || (rule.requires_both && !isListed(request, rule))))
+      return { status: 403, body: ADDRESS_REJECTION_TEXT };
+    if (!request.isSecure && isServedOverTls(request, app))
+      return { status: 308, headers: { location: `https://${request.host}${request.uri}` } };
+    if (!request.isSecure && !unmet.every(allowsPlainHttp)) return CREDENTIALS_NEED_TLS;
+    return (
+      preflightResponse(request, app, view) ??
+      (await checkCredentials(credentialDeps, { request, app, signer: await deps.loadSigner() }, unmet))
+    );
+  }
+
+  const isListed = (request: SiteRequest, { from }: ProtectionRule) =>
+    from !== undefined && isFrom(request, resolveClientAddresses(from, deps.addressLists()));
+
   return async (request) => {
     const view = deps.view();
     const app = view && protectedAppsOf(view).get(request.appId);
-    const rules = rulesForHost(app?.record.protection ?? [], request.host);
+    const all = app?.record.protection ?? [];
     // Caddy and the record disagree, so the request may be a protected one.
-    if (app === undefined || rules.length === 0) return ACCESS_UNAVAILABLE;
-    const rule = findProtectionRule(rules, request.host, request.path);
-    if (rule === 'ambiguous') return MALFORMED_REQUEST;
-    if (rule === undefined) return admit(request);
-    // Caddy admits most of these clients itself, but not if it is unsure which rule applies.
-    if (rule.from && isFrom(request, resolveClientAddresses(rule.from, deps.addressLists())))
-      return admit(request);
-    if (isHealthCheck(request, app.record) && (!isAddressOnly(rule) || isFrom(request, deps.checkSources())))
-      return { status: ACCESS_STATUS.healthCheck };
-    const admitOwnCallOr = async (response: AccessResponse) =>
-      mayAdmitOwnCalls(app.record, rule) && (await deps.isOwnCall(request, app)) ? admit(request) : response;
-    if (isAddressOnly(rule)) return await admitOwnCallOr({ status: 403, body: ADDRESS_REJECTION_TEXT });
-    if (!request.isSecure && isServedOverTls(request, app))
-      return { status: 308, headers: { location: `https://${request.host}${request.uri}` } };
-    const protectedRequest = { request, app, rule, signer: await deps.loadSigner() };
-    const response =
-      rule.password_hash === undefined
-        ? checkSignIn(deps, protectedRequest)
-        : await checkPasswordSite(checkPassword, protectedRequest, rule.password_hash);
-    return response.status < 300 ? response : await admitOwnCallOr(response);
+    if (!view || !app || rulesForHost(all, request.host).length === 0) return ACCESS_UNAVAILABLE;
+    const rules = rulesForRequest(all, request.host, request.path);
+    if (rules === 'ambiguous') return MALFORMED_REQUEST;
+    // Caddy admits most listed clients itself, but not if it is unsure which rules apply.
+    const unmet = rules.filter((rule) => rule.requires_both || !isListed(request, rule));
+    if (unmet.length === 0) return admit(request);
+    if (isHealthCheck(request, app.record, deps.checkProofKey)) return { status: ACCESS_STATUS.healthCheck };
+    const response = await checkClient(request, { app, view, unmet });
+    if (isAdmission(response)) return response;
+    const mayBeOwnCall = unmet.every((rule) => rule === ruleForOwnCalls(all));
+    return mayBeOwnCall && (await deps.isOwnCall(request, app)) ? admit(request) : response;
   };
 }
 
-/** If the app's sites have different rules, a client of one could make the app fetch a page of another. */
-const mayAdmitOwnCalls = ({ protection }: AppRecord, { site }: ProtectionRule): boolean =>
-  site === EVERY_SITE && protection?.length === 1;
+/** Anyone on the network can read a password that is sent over plain HTTP, so it must not suffice. */
+const allowsPlainHttp = (rule: ProtectionRule): boolean =>
+  rule.password_hash !== undefined && rule.requires_both === true;
 
 function isFrom({ clientAddress }: SiteRequest, networks: readonly string[]): boolean {
   const withPrefix = (network: string) =>
     network.includes('/') ? network : `${network}/${isIP(network) === 6 ? 128 : 32}`;
   return isIP(clientAddress) !== 0 && isInNetworks(clientAddress, networks.map(withPrefix));
-}
-
-async function checkPasswordSite(
-  checkPassword: CheckSitePassword,
-  protectedRequest: ProtectedRequest,
-  hash: string,
-): Promise<AccessResponse> {
-  const { request, rule } = protectedRequest;
-  if (sessionsOf(protectedRequest).length > 0) return admit(request);
-  const { secret } = credentialsOf(request);
-  if (secret === undefined) return credentialsPrompt(rule);
-  const verdict = await checkPassword(secret, hash, request.clientAddress);
-  if (verdict === 'correct') return admit(request, newSession(protectedRequest));
-  return verdict === 'limited' ? TOO_MANY_ATTEMPTS : credentialsPrompt(rule);
 }
 
 /** Whether one of the app's HTTPS sites has the request's address. */
@@ -132,12 +137,17 @@ function isServedOverTls(request: SiteRequest, { record }: NamedRecord): boolean
     );
 }
 
-/**
- * Whether the request is one of the app's health checks. Any client can imitate one, and then learns
- * only whether that URL responds with an error.
- */
-function isHealthCheck({ method, host, uri, headers }: SiteRequest, record: AppRecord): boolean {
-  if (!SITE_CHECK_USER_AGENTS.includes(String(headers['user-agent'])) || !['GET', 'HEAD'].includes(method))
-    return false;
-  return checkedAddressesOf(record).has(`${host}${uri}`);
+/** Whether the request is one of the app's health checks, and the cluster has sent it. */
+function isHealthCheck(
+  { method, host, uri, headers }: SiteRequest,
+  record: AppRecord,
+  key: CheckProofKey,
+): boolean {
+  const [proof, address] = [headers[CHECK_PROOF_HEADER.toLowerCase()], `${host}${uri}`];
+  return (
+    typeof proof === 'string' &&
+    ['GET', 'HEAD'].includes(method) &&
+    checkedAddressesOf(record).has(address) &&
+    isValidCheckProof(key(), address, proof)
+  );
 }

@@ -40,8 +40,10 @@ export function serveSiteAccess(
   const options = { maxHeaderSize: MAX_HEADER_BYTES, keepAliveTimeout: 0 };
   const server = createServer(options, (request, response) => {
     decide(request)
-      .then(({ status, headers, body }) =>
-        response.writeHead(status, { ...RESPONSE_HEADERS, ...headers }).end(body && `${body}\n`),
+      .then(({ status, headers, cookies = [], body }) =>
+        response
+          .writeHead(status, { ...RESPONSE_HEADERS, ...headers, 'set-cookie': [...cookies] })
+          .end(body && `${body}\n`),
       )
       .catch((thrown) => response.destroy(asCoveyError(thrown)));
   });

@@ -1,7 +1,8 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
+import { routesOf } from '../../../app/entrances/record-routes.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { appModelOf } from '../../../app/model.ts';
-import type { NamedRecord } from '../../../app/record.ts';
+import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { createKernelTableReader, hasConnectionFrom } from '../../../docker/connections.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { isInNetworks } from '../../../lib/ip-addresses.ts';
@@ -21,7 +22,7 @@ export interface OwnCallDeps {
   interfaces?: () => readonly Pick<NetworkInterfaceInfo, 'address' | 'cidr'>[];
 }
 
-/** Resolves to true if one of the app's containers on this node has sent the request to this node. */
+/** Resolves to true if one of the app's own servers on this node has sent the request to this node. */
 export type OwnCallCheck = (request: SiteRequest, app: NamedRecord) => Promise<boolean>;
 
 /**
@@ -47,7 +48,24 @@ export function createOwnCallCheck(deps: OwnCallDeps): OwnCallCheck {
     const [sockets, containers] = await Promise.all([readTable('tcp'), listContainers(projectOf(name))]);
     return (
       hasConnectionFrom(sockets, client, server) &&
-      containers.some(({ networks }) => Object.values(networks).includes(client.address))
+      serversAmong(containers, record).some(({ networks }) =>
+        Object.values(networks).includes(client.address),
+      )
     );
   };
+}
+
+/**
+ * Returns the containers that run the code behind the app's sites: those that a site leads to, those
+ * that they depend on, and those with the same image, such as a worker. Any other container, such as a
+ * tunnel, may relay the requests of strangers.
+ */
+function serversAmong(containers: readonly Container[], record: AppRecord): Container[] {
+  const services = new Set(routesOf(record).sites.map(({ service }) => service));
+  const upstreams = containers.filter(({ service }) => services.has(service));
+  const backends = containers.filter(({ service }) =>
+    upstreams.some(({ dependsOn }) => dependsOn.includes(service)),
+  );
+  const images = new Set([...upstreams, ...backends].map(({ imageId }) => imageId));
+  return containers.filter(({ imageId }) => images.has(imageId));
 }

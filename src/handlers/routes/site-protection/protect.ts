@@ -1,12 +1,7 @@
 import { parseClientAddresses } from '../../../app/client-addresses.ts';
-import {
-  assertServesSite,
-  type ProtectionRule,
-  parseProtectedPort,
-  parseProtectedSite,
-  withoutProtectedSite,
-} from '../../../app/protection.ts';
+import { assertServesSite, parseProtectedPort, parseProtectedSite } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
+import { reportedPeers } from '../../../cluster/node-support.ts';
 import { findApp, loadRecord, loadRecords } from '../../../cluster/records.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { describeUnconfirmedNodes, findUnconfirmedNodes } from '../../../engine/operations/hold.ts';
@@ -22,9 +17,14 @@ import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { assertAddressListsUsable } from './address-rules.ts';
 import { withPortAccess } from './port-rules.ts';
-import { requestedProtectionRule, withProtectionRule } from './protection-rules.ts';
-import { replacedRuleWarnings } from './replaced-rules.ts';
+import {
+  type RuleChange,
+  requestedRuleChange,
+  withoutIdleExceptions,
+  withRuleChange,
+} from './protection-rules.ts';
 import { ruleChangeOf } from './rule-change.ts';
+import { assertRulesSupported } from './rule-support.ts';
 import { protectionWarnings } from './warnings.ts';
 
 /** Handles `Protect`. It commits a record that differs only in `protection` or `port_protection`. */
@@ -33,10 +33,11 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
     streamMessages(async (emit) => {
       const { name: app } = findApp(await loadRecords(deps.kv, call.signal), request.app);
       const port = requestedPort(request);
-      const site = port === undefined ? parseProtectedSite(request.site || EVERY_SITE) : '';
+      const isPublic = request.access === 'public';
+      const site = port === undefined ? parseProtectedSite(request.site || EVERY_SITE, { isPublic }) : '';
       const from = parseClientAddresses(request.from);
-      const rule = await requestedProtectionRule(site, request, from);
-      const kind = rule ? 'protect' : 'unprotect';
+      const change = await requestedRuleChange(site, request, from);
+      const kind = isPublic ? 'unprotect' : 'protect';
       await runOperation(
         deps,
         { ...commonRequestFields(call, request, emit), app, kind },
@@ -45,27 +46,27 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
           const records = await loadRecords(deps.kv, signal);
           const existing = findApp(records, app);
           await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
+          const { protection } = existing.record;
+          const old = protection
+            ? { ...existing.record, protection: withoutIdleExceptions(protection) }
+            : existing.record;
           const record =
             port === undefined
-              ? withSiteAccess(existing, request.site === '' ? undefined : site, rule)
-              : withPortAccess(existing, port, from);
+              ? withSiteAccess({ name: app, record: old }, change, { isSiteNamed: request.site !== '' })
+              : withPortAccess({ name: app, record: old }, port, from);
+          const nodes = reportedPeers(deps.gossip, await deps.members());
+          assertRulesSupported(nodes, protection, record.protection);
           const steps = createPlanBuilder(deps.node);
           steps.commit(`${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`);
           const warnings = [
-            ...replacedRuleWarnings(existing.record, record),
             ...protectionWarnings(record),
             ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
           ];
           const plan = { app, operation: kind, steps: steps.list, warnings } as const;
-          await operation.execute(
-            plan,
-            existing,
-            ruleChangeOf(existing.record, record),
-            record.deploy_id ?? '',
-          );
+          await operation.execute(plan, existing, ruleChangeOf(old, record), record.deploy_id ?? '');
         },
       );
-      if (rule && !request.planOnly) await assertInEffect(deps, app, call.signal);
+      if (!isPublic && !request.planOnly) await assertInEffect(deps, app, call.signal);
     });
 }
 
@@ -76,29 +77,26 @@ function requestedPort({ site, port, access }: ProtectRequest): number | undefin
       hint: 'Send one request for each.',
     });
   const requested = parseProtectedPort(port === 0 ? site : String(port));
-  if (requested === undefined || !['password', 'sign-in'].includes(access)) return requested;
+  if (requested === undefined || !['password', 'sign-in', 'unchanged', 'inherit'].includes(access))
+    return requested;
   throw new CoveyError('invalid', `Port ${requested} cannot have a password or the sign-in.`, {
     hint: 'Use only `--from`, which admits clients by their address.',
   });
 }
 
-/**
- * Returns the record with the rule, or without the site's rule if there is none.
- * @param site undefined if the request names no site
- */
+/** Returns the record after the change. A request for public access that names no site removes all rules. */
 function withSiteAccess(
   { name: app, record }: NamedRecord,
-  site: string | undefined,
-  rule: ProtectionRule | undefined,
+  change: RuleChange,
+  { isSiteNamed }: { isSiteNamed: boolean },
 ): AppRecord {
-  const rules = record.protection ?? [];
-  const remaining = rule || site === undefined ? [] : withoutProtectedSite(app, rules, site);
-  if (rule) assertServesSite(app, record.domains, rule.site);
-  const protection = rule ? withProtectionRule(app, rules, rule) : remaining;
-  if (!rule && site !== undefined && remaining.length === rules.length)
-    throw notProtectedError(app, `site ${site}`);
-  if (record.trial?.rehearsal && !protection.some((each) => each.site === EVERY_SITE))
-    throw keptRehearsalError(app);
+  const isRemoval = change.access === 'inherit' || (change.access === 'public' && !change.exception);
+  if (!isRemoval) assertServesSite(app, record.domains, change.site);
+  const removesAll = isRemoval && change.access === 'public' && !isSiteNamed;
+  const protection = removesAll ? [] : withRuleChange(app, record.protection ?? [], change);
+  const isPrivate =
+    protection.some(({ site }) => site === EVERY_SITE) && !protection.some((rule) => rule.public);
+  if (record.trial?.rehearsal && !isPrivate) throw keptRehearsalError(app);
   return { ...record, protection };
 }
 
@@ -112,11 +110,6 @@ const INSECURE_WARNING = createWarning('protection-bypassed', {
 const keptRehearsalError = (app: string): CoveyError =>
   new CoveyError('refused', `${app} is a kept rehearsal with real secrets, so it cannot become public.`, {
     hint: `To admit people who have no covey user, run \`covey domain protect ${app}\`, which prints a password.`,
-  });
-
-const notProtectedError = (app: string, subject: string): CoveyError =>
-  new CoveyError('not-found', `${app} has no protected ${subject}.`, {
-    hint: `Run \`covey domain list ${app}\` to list the protected sites and ports.`,
   });
 
 /**

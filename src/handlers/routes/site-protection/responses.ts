@@ -3,12 +3,15 @@ import type { ProtectionRule } from '../../../app/protection.ts';
 import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
 import { ACCESS_COOKIE_PREFIX } from '../../../proxy/caddy/access-subrequest.ts';
 import { IDENTITY_RESPONSE_HEADERS } from '../../../proxy/caddy/identity-headers.ts';
+import { EVERY_SITE } from '../../../render/protection.ts';
 import type { SiteRequest } from './site-request.ts';
 
 /** The peer's response to Caddy. Unless it has an `ACCESS_STATUS`, the client receives it. */
 export interface AccessResponse {
   status: number;
   headers?: Readonly<Record<string, string>>;
+  /** The values of Set-Cookie headers. */
+  cookies?: readonly string[];
   /** Plain text. */
   body?: string;
 }
@@ -31,24 +34,31 @@ export function identityHeaders({
 export const accessCookieName = ({ isSecure }: SiteRequest, suffix: string): string =>
   `${isSecure ? '__Host-' : ''}${ACCESS_COOKIE_PREFIX}${suffix}`;
 
-/** Returns the header that sets a cookie for the request's host only. */
-export function setAccessCookie(
+/** Returns the value of a Set-Cookie header. Without a domain, only the request's host gets the cookie. */
+export function accessCookie(
   request: SiteRequest,
-  { suffix, value, lifetimeMs }: { suffix: string; value: string; lifetimeMs: number },
-): Record<string, string> {
-  const attributes = ['Path=/', `Max-Age=${lifetimeMs / 1000}`, 'HttpOnly', 'SameSite=Lax'];
-  const secure = request.isSecure ? ['Secure'] : [];
-  const cookie = `${accessCookieName(request, suffix)}=${value}`;
-  return { 'set-cookie': [cookie, ...attributes, ...secure].join('; ') };
+  { name, value, lifetimeMs, domain }: { name: string; value: string; lifetimeMs: number; domain?: string },
+): string {
+  return [
+    `${name}=${value}`,
+    ...['Path=/', `Max-Age=${lifetimeMs / 1000}`, 'HttpOnly', 'SameSite=Lax'],
+    ...(request.isSecure ? ['Secure'] : []),
+    ...(domain === undefined ? [] : [`Domain=${domain}`]),
+  ].join('; ');
 }
 
 /**
  * Makes the browser prompt for the password or a token. A form would be unsafe, because the app's
  * scripts and service workers could read a page on the app's own origin.
  */
-export function credentialsPrompt({ password_hash: hash }: ProtectionRule): AccessResponse {
-  const secret = hash === undefined ? 'a covey token as the password' : "the site's password";
-  const instruction = `Sign in with the user name ${SITE_LOGIN_NAME} and ${secret}`;
+export function credentialsPrompt({ site, password_hash: hash }: ProtectionRule): AccessResponse {
+  // A browser caches credentials by the realm, so each password needs its own.
+  const password =
+    site === EVERY_SITE ? "the site's password" : `the password for ${site.replace(/^\*\//, '/')}`;
+  const instruction =
+    hash === undefined
+      ? 'Sign in with your user name, and a covey token as the password'
+      : `Sign in with the user name ${SITE_LOGIN_NAME} and ${password}`;
   return {
     status: 401,
     headers: { 'www-authenticate': `Basic realm="${instruction}", charset="UTF-8"` },
@@ -68,9 +78,9 @@ export const TOO_MANY_ATTEMPTS: AccessResponse = {
   body: 'Too many wrong passwords. Try again in a minute.',
 };
 
-export const SIGN_IN_NEEDS_TLS: AccessResponse = {
+export const CREDENTIALS_NEED_TLS: AccessResponse = {
   status: 403,
-  body: "This site is private, and covey's sign-in requires HTTPS.",
+  body: 'This site is private, and accepts passwords and tokens only over HTTPS.',
 };
 
 export const MALFORMED_REQUEST: AccessResponse = {

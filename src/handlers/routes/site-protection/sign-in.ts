@@ -1,7 +1,15 @@
 import type { AuthenticatedCaller } from '../../../access/authenticate.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import { type AccessResponse, credentialsPrompt, identityHeaders, SIGN_IN_NEEDS_TLS } from './responses.ts';
-import { admit, newSession, type ProtectedRequest, sessionsOf } from './sessions.ts';
+import { type AccessResponse, credentialsPrompt, identityHeaders } from './responses.ts';
+import {
+  admit,
+  equivalentRuleIds,
+  missingCookiesOf,
+  newSession,
+  type ProtectedRequest,
+  type Session,
+  sessionsOf,
+} from './sessions.ts';
 import { hasGrant, isPageNavigation, readGrant, redirectToWebUi } from './single-sign-on.ts';
 import { mayOpenSite } from './site-permission.ts';
 import { credentialsOf } from './site-request.ts';
@@ -14,26 +22,36 @@ export interface SignInDeps {
   webUi: () => string | undefined;
 }
 
-/** The token behind a session is checked on each request, so a revocation takes effect at once. */
+/** Returns a valid session with its user. Its token is checked each time, so a revocation takes effect at once. */
+export function signedInSessionOf(
+  deps: SignInDeps,
+  protectedRequest: ProtectedRequest,
+): { session: Session; user: AuthenticatedCaller } | undefined {
+  for (const session of sessionsOf(protectedRequest)) {
+    const { token } = session;
+    const user = token && readerOf(protectedRequest, () => deps.authenticateTokenId(token));
+    if (user) return { session, user };
+  }
+  return undefined;
+}
+
 export function checkSignIn(deps: SignInDeps, protectedRequest: ProtectedRequest): AccessResponse {
   const { request, app, rule, signer } = protectedRequest;
-  if (!request.isSecure) return SIGN_IN_NEEDS_TLS;
-  const readerOfSession = ({ token }: { token?: string | undefined }) =>
-    token === undefined ? undefined : readerOf(protectedRequest, () => deps.authenticateTokenId(token));
   if (signer && hasGrant(request)) {
-    const grant = readGrant(request, rule.id, signer);
-    if (grant === undefined || !readerOfSession(grant))
+    const grant = readGrant(request, equivalentRuleIds(protectedRequest), signer);
+    if (grant === undefined || !readerOf(protectedRequest, () => deps.authenticateTokenId(grant.token)))
       return { status: 403, body: `The sign-in failed. Open ${request.origin} to try again.` };
-    const session = newSession(protectedRequest, grant.token);
-    return { status: 302, headers: { location: `${request.origin}${grant.uri}`, ...session } };
+    const cookies = missingCookiesOf(protectedRequest, newSession(protectedRequest, grant.token));
+    return { status: 302, headers: { location: `${request.origin}${grant.uri}` }, cookies };
   }
-  const signedIn = sessionsOf(protectedRequest).map(readerOfSession).find(Boolean);
-  if (signedIn) return admit(request, identityHeaders(signedIn));
+  const admitAs = (user: AuthenticatedCaller, session: Session) =>
+    admit(request, { headers: identityHeaders(user), cookies: missingCookiesOf(protectedRequest, session) });
+  const signedIn = signedInSessionOf(deps, protectedRequest);
+  if (signedIn) return admitAs(signedIn.user, signedIn.session);
   const { secret } = credentialsOf(request);
   const reader =
     secret === undefined ? undefined : readerOf(protectedRequest, () => deps.authenticateToken(secret));
-  if (reader)
-    return admit(request, { ...identityHeaders(reader), ...newSession(protectedRequest, reader.tokenId) });
+  if (reader) return admitAs(reader, newSession(protectedRequest, reader.tokenId));
   const webUi = deps.webUi();
   if (signer && webUi !== undefined && isPageNavigation(request))
     return redirectToWebUi(request, { webUi, app: app.name, rule: rule.id, signer });

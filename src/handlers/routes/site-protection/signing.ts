@@ -10,10 +10,15 @@ const site = { origin: z.string(), rule: z.string() };
 /** `state` is the hash of a cookie, which binds the value to one browser. */
 const redirect = { ...site, state: z.string(), uri: z.string().startsWith('/') };
 
+/** `others` are the IDs of further rules that the same credentials have satisfied. */
+const admission = { token: z.string().optional(), others: z.array(z.string()).optional() };
+
 /** The values that nodes sign. `token` is the ID of a covey token, never its secret. */
 const SIGNED_SCHEMAS = {
-  /** The cookie of a client that was admitted. */
-  session: z.object({ ...site, token: z.string().optional() }),
+  /** The cookie of a client that was admitted, for one host. */
+  session: z.object({ ...site, ...admission }),
+  /** The cookie with which that client gets a session at the app's other hosts, from the same address. */
+  shared: z.object({ rule: z.string(), client: z.string(), ...admission }),
   /** Sent from a site to the web UI. */
   ticket: z.object(redirect),
   /** Sent from the web UI back to the site. */
@@ -23,25 +28,32 @@ const SIGNED_SCHEMAS = {
 type SignedKind = keyof typeof SIGNED_SCHEMAS;
 type SignedValue<Kind extends SignedKind> = z.output<(typeof SIGNED_SCHEMAS)[Kind]>;
 
+const SESSION_LIFETIME_MS = 12 * 60 * 60_000;
+
 export const SIGNED_LIFETIMES_MS: Readonly<Record<SignedKind, number>> = {
-  session: 12 * 60 * 60_000,
+  session: SESSION_LIFETIME_MS,
+  shared: SESSION_LIFETIME_MS,
   ticket: 15 * 60_000,
   grant: 60_000,
 };
 
 /** Signs values with a key that all nodes share, so that any node can verify them. */
 export interface SiteSigner {
-  sign<Kind extends SignedKind>(kind: Kind, value: SignedValue<Kind>): string;
+  /** @param until the expiry in milliseconds since the epoch, if it is that of another value */
+  sign<Kind extends SignedKind>(kind: Kind, value: SignedValue<Kind>, until?: number): string;
   /** Returns undefined if the text is forged, has expired or is of another kind. */
-  open<Kind extends SignedKind>(kind: Kind, text: string): SignedValue<Kind> | undefined;
+  open<Kind extends SignedKind>(
+    kind: Kind,
+    text: string,
+  ): (SignedValue<Kind> & { until: number }) | undefined;
 }
 
 export function createSiteSigner(key: string, now: () => number = Date.now): SiteSigner {
   const signatureOf = (kind: SignedKind, payload: string) =>
     createHmac('sha256', key).update(`${kind}.${payload}`).digest('base64url');
   return {
-    sign: (kind, value) => {
-      const json = JSON.stringify({ ...value, until: now() + SIGNED_LIFETIMES_MS[kind] });
+    sign: (kind, value, until = now() + SIGNED_LIFETIMES_MS[kind]) => {
+      const json = JSON.stringify({ ...value, until });
       const payload = Buffer.from(json).toString('base64url');
       return `${payload}.${signatureOf(kind, payload)}`;
     },
@@ -51,7 +63,8 @@ export function createSiteSigner(key: string, now: () => number = Date.now): Sit
       if (presented.length !== expected.length || !timingSafeEqual(presented, expected)) return undefined;
       const { until, ...value } = JSON.parse(Buffer.from(payload, 'base64url').toString());
       if (until <= now()) return undefined;
-      return SIGNED_SCHEMAS[kind].safeParse(value).data as SignedValue<Kind> | undefined;
+      const parsed = SIGNED_SCHEMAS[kind].safeParse(value).data as SignedValue<Kind> | undefined;
+      return parsed && { ...parsed, until };
     },
   };
 }

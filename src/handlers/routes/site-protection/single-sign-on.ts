@@ -3,7 +3,7 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import { findApp, loadRecords } from '../../../cluster/records.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import { type AccessResponse, accessCookieName, setAccessCookie } from './responses.ts';
+import { type AccessResponse, accessCookie, accessCookieName } from './responses.ts';
 import { type LoadSiteSigner, SIGNED_LIFETIMES_MS, type SiteSigner } from './signing.ts';
 import { mayOpenSite } from './site-permission.ts';
 import { cookieValuesOf, type SiteRequest } from './site-request.ts';
@@ -38,22 +38,23 @@ export function redirectToWebUi(
   const [state = randomBytes(16).toString('base64url')] = statesOf(request);
   const uri = request.uri.length > MAX_RETURN_URI_LENGTH ? request.path : request.uri;
   const ticket = signer.sign('ticket', { origin: request.origin, rule, state: hashOf(state), uri });
-  const cookie = { suffix: STATE_COOKIE_SUFFIX, value: state, lifetimeMs: SIGNED_LIFETIMES_MS.ticket };
+  const name = accessCookieName(request, STATE_COOKIE_SUFFIX);
+  const cookie = { name, value: state, lifetimeMs: SIGNED_LIFETIMES_MS.ticket };
   const location = `${webUi}/#/site/${encodeURIComponent(app)}/${ticket}`;
-  return { status: 302, headers: { location, ...setAccessCookie(request, cookie) } };
+  return { status: 302, headers: { location }, cookies: [accessCookie(request, cookie)] };
 }
 
 /** Whether the request comes back from the web UI. */
 export const hasGrant = ({ uri, path }: SiteRequest): boolean => uri.startsWith(`${path}${GRANT_QUERY}`);
 
-/** Returns the request's grant, if it is valid for this site, rule and browser. */
+/** Returns the request's grant, if it is valid for this site and browser, and for one of these rules. */
 export function readGrant(
   request: SiteRequest,
-  rule: string,
+  ruleIds: readonly string[],
   signer: SiteSigner,
 ): { token: string; uri: string } | undefined {
   const grant = signer.open('grant', request.uri.slice(request.path.length + GRANT_QUERY.length));
-  if (grant?.origin !== request.origin || grant.rule !== rule) return undefined;
+  if (grant?.origin !== request.origin || !ruleIds.includes(grant.rule)) return undefined;
   return statesOf(request).some((state) => hashOf(state) === grant.state) ? grant : undefined;
 }
 

@@ -1,8 +1,8 @@
 import type { AuthenticatedCaller } from '../../../access/authenticate.ts';
 import { READERS } from '../../../access/rules.ts';
-import { findProtectionRule } from '../../../app/protection.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { splitProtectedSite } from '../../../render/protection.ts';
+import { rulesForHost, splitProtectedSite } from '../../../render/protection.ts';
+import { isInsidePath } from '../../../render/request-paths.ts';
 import type { Caller } from '../../../rpc/handler.ts';
 
 /** The host in lower case, and the path as the client sent it. */
@@ -21,6 +21,8 @@ export function mayOpenSite(
 
 /** The path must be inside the site however a server decodes it, so `/wiki/../admin` is not. */
 function covers(site: string, { host, path }: SiteAddress): boolean {
-  const isInside = `${path.toLowerCase()}/`.startsWith(`${splitProtectedSite(site).path}/`);
-  return isInside && typeof findProtectionRule([{ site }], host, path) === 'object';
+  return (
+    rulesForHost([{ site }], host).length > 0 &&
+    isInsidePath(path.toLowerCase(), splitProtectedSite(site).path)
+  );
 }

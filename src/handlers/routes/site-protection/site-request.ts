@@ -18,6 +18,8 @@ export interface SiteRequest {
   uri: string;
   path: string;
   clientAddress: string;
+  /** The X-Forwarded-For header as it has arrived, or an empty string. */
+  forwardedFor: string;
   /** Both ends of the client's connection. Undefined for IPv6, and if a proxy has sent the request. */
   connection: { client: Endpoint; server: Endpoint } | undefined;
   headers: IncomingHttpHeaders;
@@ -43,6 +45,7 @@ export function readSiteRequest(headers: IncomingHttpHeaders, url = ''): SiteReq
     uri,
     path: uri.replace(/\?.*/s, ''),
     clientAddress: read('client'),
+    forwardedFor: read('forwardedFor'),
     connection: client && server && read('forwardedFor') === '' ? { client, server } : undefined,
     headers,
   };
@@ -60,8 +63,9 @@ export function cookieValuesOf({ headers }: SiteRequest, name: string): string[]
 const TOKEN_PATTERN = /covey_[\da-f]{12}_[\da-f]{64}/;
 
 /**
- * Reads the Authorization header. `secret` is the password or token that is meant for covey.
- * `hasToken` is also true for a covey token under another user name, which no app may receive.
+ * Reads the Authorization header. `secret` is the password or token that is meant for covey. A token
+ * is meant for covey under any user name. `hasToken` is true for a token anywhere in the header, which
+ * no app may receive.
  */
 export function credentialsOf({ headers }: SiteRequest): { secret: string | undefined; hasToken: boolean } {
   const [, scheme = '', value = ''] = /^(\w+) +(.*)$/.exec(headers.authorization ?? '') ?? [];
@@ -69,6 +73,9 @@ export function credentialsOf({ headers }: SiteRequest): { secret: string | unde
   const text = isBasic ? Buffer.from(value, 'base64').toString() : value;
   const hasToken = TOKEN_PATTERN.test(text);
   if (!isBasic) return { secret: hasToken ? text : undefined, hasToken };
-  const prefix = `${SITE_LOGIN_NAME}:`;
-  return { secret: text.startsWith(prefix) ? text.slice(prefix.length) : undefined, hasToken };
+  const [, user, password = ''] = /^([^:]*):(.*)$/s.exec(text) ?? [];
+  return {
+    secret: user === SITE_LOGIN_NAME || TOKEN_PATTERN.test(password) ? password : undefined,
+    hasToken,
+  };
 }

@@ -1,7 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
 import { parseClientAddresses } from '../../../app/client-addresses.ts';
 import {
   assertProtectFlagsComplete,
   assertServesSite,
+  methodOfRule,
   type PortProtectionRule,
   type ProtectionRule,
   parseProtectedPort,
@@ -12,14 +14,14 @@ import type { Kv } from '../../../consul/kv.ts';
 import type { UpRequest__Output as UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { assertAddressListsUsable } from './address-rules.ts';
 import { assertProtectablePort, withPortRule } from './port-rules.ts';
-import { addressOnlyRule, signInRule, withProtectionRule } from './protection-rules.ts';
+import { withRuleChange } from './protection-rules.ts';
 
 /** The fields of an `Up` request that protect sites and ports. */
 type RequestedProtection = Pick<UpRequest, 'app' | 'protect' | 'protectFrom'>;
 
 /**
- * Returns an app's rules with those of an `Up` request. Without addresses, a site that has no rule gets
- * covey's sign-in. With addresses, it admits only them. A site that has a rule retains its credentials.
+ * Returns an app's rules with those of an `Up` request. It requires the addresses, or else covey's sign-in,
+ * in addition to the other part of a site's rule. A site that already has that part stays as it is.
  * @throws CoveyError `invalid` for a site, a port or an address, `refused` for too many rules, and the
  * errors of `assertAddressListsUsable`
  */
@@ -42,9 +44,12 @@ export async function protectionWithRequested(
     }
     const site = parseProtectedSite(entry);
     const current = rules.find((rule) => rule.site === site);
-    if (from.length > 0)
-      rules = withProtectionRule(app, rules, current ? { ...current, from } : addressOnlyRule(site, from));
-    else if (!current) rules = withProtectionRule(app, rules, signInRule(site));
+    const hasPart =
+      from.length > 0
+        ? isDeepStrictEqual(new Set(current?.from), new Set(from))
+        : current && ['password', 'sign-in'].includes(methodOfRule(current));
+    if (!hasPart)
+      rules = withRuleChange(app, rules, { site, access: from.length > 0 ? 'addresses' : 'sign-in', from });
   }
   return { protection: rules, portProtection: portRules };
 }

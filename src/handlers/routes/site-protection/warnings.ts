@@ -1,6 +1,6 @@
 import { accessOf } from '../../../app/entrances/access.ts';
 import { listEntrances } from '../../../app/entrances/list.ts';
-import { isAddressOnly, rulesForHost } from '../../../app/protection.ts';
+import { methodOfRule, rulesForHost } from '../../../app/protection.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
@@ -36,12 +36,15 @@ function plainHttpWarnings(record: AppRecord): Problem[] {
     siteUrls(record).flatMap((url) => new RegExp(`^${scheme}://([^:/]+)`).exec(url)?.[1] ?? []);
   const secure = hostsOf('https');
   return [...new Set(hostsOf('http'))].flatMap((host) => {
-    const withCredentials = (record.protection ?? []).filter((rule) => !isAddressOnly(rule));
+    const withCredentials = (record.protection ?? []).filter(
+      (rule) =>
+        methodOfRule(rule) === 'sign-in' || (methodOfRule(rule) === 'password' && !rule.requires_both),
+    );
     const rules = secure.includes(host) ? [] : rulesForHost(withCredentials, host);
     if (rules.length === 0) return [];
     const effect = rules.some((rule) => rule.password_hash === undefined)
       ? "covey's sign-in rejects every request"
-      : 'its password is sent unencrypted';
+      : 'its password is not accepted';
     return createWarning('protection-without-tls', {
       subject: host,
       message: `The protected site ${host} has no HTTPS address, so ${effect}.`,

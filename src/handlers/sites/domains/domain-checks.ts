@@ -18,7 +18,7 @@ import { createDomainResolver } from './resolver.ts';
 
 /** `covey domain check`, and the DNS checks that deploys and the web UI share with it. */
 export function createDomainChecks(
-  { config, settings, gossip, peers, cluster, assembled }: Core,
+  { config, consul, settings, gossip, peers, cluster, assembled }: Core,
   ingress: IngressFeature,
 ): HostDnsChecks & Pick<Feature, 'handlers'> {
   function addresses(): ClusterAddresses {
@@ -63,7 +63,12 @@ export function createDomainChecks(
     ...createHostDnsChecks(dnsDeps),
     handlers: {
       Cluster: { CheckDomain },
-      Peer: { ProbeSite: probeSiteHandler(cluster.memory, createSiteProbe(proxyPathsOf(config).haproxy)) },
+      Peer: {
+        ProbeSite: probeSiteHandler(
+          cluster.memory,
+          createSiteProbe(proxyPathsOf(config).haproxy, consul.checkProofKey),
+        ),
+      },
     },
   };
 }

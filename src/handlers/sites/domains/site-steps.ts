@@ -1,6 +1,5 @@
 // The steps of a domain check inside the cluster: `certificate`, `route` and `container`.
 import { appNodesOf } from '../../../app/definition/balanced.ts';
-import { findProtectionRule } from '../../../app/protection.ts';
 import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { Memory } from '../../../cluster/memory.ts';
 import { appContainersIn, currentReportOf } from '../../../cluster/node-reports.ts';
@@ -10,6 +9,7 @@ import type { ClusterView } from '../../../cluster/view.ts';
 import type { CertificateStatus } from '../../../generated/covey/v1/CertificateStatus.ts';
 import type { ProbeSiteReply__Output as ProbeSiteReply } from '../../../generated/covey/v1/ProbeSiteReply.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
+import { isPublicRequest } from '../../../render/protection.ts';
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import {
   failedVerdict,
@@ -134,7 +134,7 @@ export function routeVerdict(findings: SiteFindings, expectsProxyHeader: boolean
       `The site works on ${record.master}, but a request through ${broken.address} fails.`,
       `Run \`covey node doctor --all\`, which tests the proxies and the ports between the nodes.`,
     );
-  const isProtected = findProtectionRule(record.protection ?? [], url.hostname, url.pathname) !== undefined;
+  const isProtected = !isPublicRequest(record.protection ?? [], url.hostname, url.pathname);
   const access = isProtected
     ? ' The site is protected, so clients must sign in or have an admitted address.'
     : '';

@@ -1,6 +1,7 @@
 import { shellQuote } from '../../../../lib/shell-quote.ts';
 import type { ProjectModel } from '../../../compose/model.ts';
 import { routesOf } from '../../../entrances/record-routes.ts';
+import { restrictedSitesOf } from '../../../protection.ts';
 import type { AppRecord, NamedRecord } from '../../../record.ts';
 import { parseDomain } from '../../domain.ts';
 import { type SiteLabel, summaryOf } from '../../summary.ts';
@@ -34,7 +35,7 @@ export function exposedSitesProblem(
 ): { found: string; fix: string } | undefined {
   // A preview has other hosts, and is private unless a user has decided otherwise.
   if (siteLabels.length === 0 || record.trial) return undefined;
-  const protectedSites = (record.protection ?? []).map(({ site }) => site);
+  const protectedSites = restrictedSitesOf(record.protection);
   const dropped = siteLabels.filter(({ domain, site, restricts, applied }) => {
     const { host, path } = parseDomain(domain);
     const route = routesOf(record).sites.find((each) => each.host === host && each.path === path);

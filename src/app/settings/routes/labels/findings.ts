@@ -2,7 +2,7 @@ import { unlessInvalid } from '../../../../lib/errors.ts';
 import type { Problem } from '../../../../lib/problem.ts';
 import { shellQuote } from '../../../../lib/shell-quote.ts';
 import { createWarning } from '../../../../lib/warnings.ts';
-import { findProtectionRule } from '../../../protection.ts';
+import { rulesForPath } from '../../../../render/protection.ts';
 import { domainAddress, formatDomain, parseDomain } from '../../domain.ts';
 import type { DomainSetting } from '../../settings.ts';
 import type { SiteLabel, SummaryPort } from '../../summary.ts';
@@ -29,7 +29,7 @@ const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
 export const isProtectedSite = (protectedSites: readonly string[], address: string): boolean => {
   const [host = '', path = ''] = address.split(/(?=\/)(.*)/s);
   const rules = protectedSites.map((site) => ({ site }));
-  return typeof findProtectionRule(rules, host, path || '/') === 'object';
+  return rulesForPath(rules, host, path || '/').length > 0;
 };
 
 function droppedRules(

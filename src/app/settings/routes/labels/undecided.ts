@@ -1,3 +1,4 @@
+import { restrictedSitesOf } from '../../../protection.ts';
 import type { AppRecord } from '../../../record.ts';
 import type { SiteLabel } from '../../summary.ts';
 import { isProtectedSite } from './findings.ts';
@@ -9,7 +10,7 @@ export function undecidedLabelsOf(
   siteLabels: readonly SiteLabel[] | undefined,
   protection: AppRecord['protection'],
 ): UndecidedLabel[] {
-  const protectedSites = (protection ?? []).map(({ site }) => site);
+  const protectedSites = restrictedSitesOf(protection);
   return (siteLabels ?? [])
     .filter(({ site, applied }) => !applied && !isProtectedSite(protectedSites, site))
     .map(({ site, label }) => ({ site, label }));

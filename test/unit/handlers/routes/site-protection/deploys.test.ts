@@ -85,16 +85,26 @@ function requestProtection(protect: string[], protectFrom: string[], { fields = 
   return protectionWithRequested(kv, { app: 'shop', protect, protectFrom }, recordWith(fields), caller);
 }
 
-test('`covey up` admits only the addresses to a new site and a port, and retains the password of another site', async () => {
+test('`covey up` admits only the addresses to a new site and a port, and adds them to the password of another site', async () => {
   const withPassword = { site: 'a.com', id: 'a', password_hash: 'hash' };
   const options = { fields: { protection: [withPassword] } };
   expect(await requestProtection(['a.com', 'b.com', '5432'], ['office'], options)).toMatchObject({
     protection: [
-      { ...withPassword, from: ['office'] },
+      { ...withPassword, from: ['office'], requires_both: true },
       { site: 'b.com', password_hash: '!', from: ['office'] },
     ],
     portProtection: [{ port: 5432, from: ['office'] }],
   });
+});
+
+test('`covey up` adds the sign-in to a site with addresses, and repeating it changes no rule', async () => {
+  const protection = [{ site: '*', id: 'a', password_hash: '!', from: ['office'] }];
+  expect((await requestProtection(['*'], [], { fields: { protection } })).protection).toEqual([
+    { site: '*', id: expect.any(String), from: ['office'], requires_both: true, adds: true },
+  ]);
+  const fields = { protection: [{ site: '*', id: 'a', password_hash: 'hash', from: ['office'] }] };
+  for (const from of [[], ['office']])
+    expect((await requestProtection(['*'], from, { fields })).protection).toEqual(fields.protection);
 });
 
 test('`covey up` rejects addresses without a site, and a port without addresses', async () => {

@@ -19,7 +19,11 @@ const SOCKETS = [
 const OWN_CALL = '/172.18.0.2:40000/10.0.0.1:443';
 const ALL_SITES = { site: '*', id: 'a' };
 
+const SITE = { ct: { web: 'shop-web-1' }, caddyfile: 'shop.test {\n\treverse_proxy shop-web-1:80\n}' };
+
 interface Call {
+  /** The service and the image of the calling container. */
+  caller?: { service: string; imageId: string };
   /** The path of Caddy's subrequest. */
   url?: string;
   headers?: object;
@@ -27,11 +31,17 @@ interface Call {
   isCommitted?: boolean;
 }
 
-async function statusOf({ url = OWN_CALL, headers, fields, isCommitted = true }: Call): Promise<number> {
+async function statusOf({
+  url = OWN_CALL,
+  caller,
+  headers,
+  fields,
+  isCommitted = true,
+}: Call): Promise<number> {
   const tables = await mkdtemp(join(tmpdir(), 'covey-tables-'));
   onTestFinished(() => rm(tables, { recursive: true }));
   await writeFile(join(tables, 'tcp'), SOCKETS);
-  const base = { repo_url: 'r', branch: 'b', master: 'n1', settings: {}, protection: [ALL_SITES] };
+  const base = { repo_url: 'r', branch: 'b', master: 'n1', settings: {}, protection: [ALL_SITES], ...SITE };
   const record = JSON.stringify({ ...base, ...fields });
   const hold = formatHold({ node: 'n1', from: 'n1', operation: 'o', state: 'held', next: record });
   const view = viewOf({
@@ -40,11 +50,13 @@ async function statusOf({ url = OWN_CALL, headers, fields, isCommitted = true }:
     members: [],
     maintenance: [],
   });
-  const web = { networks: { cluster_default: '172.18.0.2', overlay: '10.0.0.9' } } as unknown as Container;
+  const web = { service: 'web', imageId: 'nginx', dependsOn: ['php'], networks: {} };
+  const networks = { shop_default: '172.18.0.2', overlay: '10.0.0.9' };
+  const containers = [web, { ...web, ...caller, networks }] as unknown as Container[];
   const authenticate = () => expect.unreachable();
   const check = createSiteAccessCheck({
     addressLists: () => new Map(),
-    checkSources: () => [],
+    checkProofKey: () => 'key',
     view: () => view,
     loadSigner: async () => undefined,
     authenticateToken: authenticate,
@@ -52,7 +64,7 @@ async function statusOf({ url = OWN_CALL, headers, fields, isCommitted = true }:
     webUi: () => undefined,
     isOwnCall: createOwnCallCheck({
       nodeAddresses: () => ['10.0.0.1'],
-      listContainers: async (project) => (project === 'shop' ? [web] : []),
+      listContainers: async (project) => (project === 'shop' ? containers : []),
       interfaces: () => [
         { address: '10.0.0.1', cidr: '10.0.0.1/24' },
         { address: '172.18.0.1', cidr: '172.18.0.1/16' },
@@ -69,6 +81,12 @@ async function statusOf({ url = OWN_CALL, headers, fields, isCommitted = true }:
 test.each<[string, Call]>([
   ["covey's sign-in", {}],
   ['a password', { fields: { protection: [{ ...ALL_SITES, password_hash: 'hash' }] } }],
+  [
+    'a further rule for a path',
+    { fields: { protection: [ALL_SITES, { site: '*/admin', id: 'b', adds: true }] } },
+  ],
+  ['a backend behind its web server', { caller: { service: 'php', imageId: 'php' } }],
+  ["a worker with its web server's image", { caller: { service: 'worker', imageId: 'nginx' } }],
   ['no committed record yet', { isCommitted: false }],
 ])('an app with %s reaches its own site, and retains its Authorization header', async (_, call) => {
   expect(await statusOf(call)).toBe(ACCESS_STATUS.admit);
@@ -83,8 +101,13 @@ test.each<[string, Call]>([
   ["a client with the container's overlay address", { url: '/10.0.0.9:40000/10.0.0.1:443' }],
   ["a forged header and an older peer's subrequest", { url: '/', headers: { 'covey-client': '172.18.0.2' } }],
   ["a client behind the app's own proxy", { headers: { 'covey-forwarded-for': '192.0.2.9' } }],
+  ["a tunnel in the app's project", { caller: { service: 'tunnel', imageId: 'frpc' } }],
+  [
+    'an app with a public path',
+    { fields: { protection: [ALL_SITES, { site: '*/hook', id: 'b', public: true }] } },
+  ],
   ['an app with public sites', { fields: { protection: [{ site: 'shop.test', id: 'b' }] } }],
-  ['an app with a second rule', { fields: { protection: [ALL_SITES, { site: 'other.test', id: 'b' }] } }],
+  ['an app with an exception', { fields: { protection: [ALL_SITES, { site: 'other.test', id: 'b' }] } }],
   ['an app without settings', { fields: { settings: undefined } }],
 ])('the site stays private for %s', async (_, call) => {
   expect(await statusOf(call)).toBe(401);

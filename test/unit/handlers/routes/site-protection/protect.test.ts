@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { describeProtection } from '../../../../../src/app/protection.ts';
 import { joinObservers } from '../../../../../src/engine/operations/log.ts';
 import type { ProtectRequest__Output as ProtectRequest } from '../../../../../src/generated/covey/v1/ProtectRequest.ts';
 import { matchesSitePassword } from '../../../../../src/handlers/routes/site-protection/passwords.ts';
@@ -12,12 +13,16 @@ import { fakePeers } from '../../../../support/peers.ts';
 const PASSWORD = 'correct horse battery';
 const signal = new AbortController().signal;
 
-function createCluster({ isMasterDown = false, version = '0.5.0' } = {}) {
+function createCluster({
+  isMasterDown = false,
+  version = '0.6.0',
+  protection = undefined as object[] | undefined,
+} = {}) {
   const kv = fakeKv();
   const record = { repo_url: 'r', branch: 'b', master: 'n1', deploy_id: 'd1', domains: ['a.com', 'b.com'] };
   const frontend = { mode: 'tcp', bind: ['*:5432'] };
   const haproxy = { db: { frontend, backends: [{ ct: 'db-1', port: 5432, peer_port: 5432 }] } };
-  kv.write('app/shop', JSON.stringify({ ...record, haproxy }));
+  kv.write('app/shop', JSON.stringify({ ...record, haproxy, protection }));
   kv.write('covey/config', JSON.stringify({ 'addresses.office': { value: '192.0.2.0/24' } }));
   const entries = [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }];
   const guard = { op: 'check-not-exists', key: 'lock-lost' };
@@ -82,6 +87,10 @@ test.each<[Partial<ProtectRequest>, string]>([
   [{ access: 'password' }, '12 to 256 characters'],
   [{ password: PASSWORD }, 'A password cannot be used'],
   [{ site: 'a.com', access: 'public' }, 'no protected site a.com'],
+  [{ access: 'unchanged' }, 'no protected site *'],
+  [{ access: 'public', exception: true }, 'needs a host or a path'],
+  [{ site: 'c.com/hook', access: 'public', exception: true }, 'no site on the host c.com'],
+  [{ requiresBoth: true }, 'has only one of them'],
   [{ access: 'addresses' }, 'at least one address'],
   [{ access: 'public', from: ['office'] }, 'Addresses cannot be used'],
   [{ from: ['home'] }, 'no address list home'],
@@ -130,30 +139,98 @@ test('a port stays protected when all sites become public, until a request names
 const withPassword = { access: 'password', password: PASSWORD };
 const onlyOffice = { access: 'addresses', from: ['office'] };
 
-test.each<[string, Partial<ProtectRequest>, Partial<ProtectRequest>, string[]]>([
-  ['a password by addresses', withPassword, onlyOffice, ['Its password no longer works.']],
-  ['the sign-in by addresses', {}, onlyOffice, ['Users can no longer sign in.']],
+const either = { ...withPassword, from: ['office'] };
+const both = { ...either, requiresBoth: true };
+const described = (method: string, fields = {}) => ({ site: '*', method, ...fields });
+const describedEither = described('password', { from: ['office'] });
+const describedBoth = { ...describedEither, requiresBoth: true };
+
+test.each<[string, Partial<ProtectRequest>, Partial<ProtectRequest>, object, boolean]>([
+  ['addresses for a site with a password', withPassword, onlyOffice, describedBoth, true],
+  ['addresses for a site with the sign-in', {}, onlyOffice, { ...describedBoth, method: 'sign-in' }, true],
+  ['addresses for a site that admits either', either, onlyOffice, describedBoth, true],
+  ['a password for a site with addresses', onlyOffice, withPassword, describedBoth, false],
+  ['a new password for a site that requires both', both, withPassword, describedBoth, false],
+  ['a new password for a site that admits either', either, withPassword, describedEither, false],
+  ['both parts for a site that requires both', both, either, describedBoth, false],
+  ['the alternative', both, { access: 'unchanged', requiresBoth: false }, describedEither, true],
+  ['a form without addresses', both, { access: 'unchanged', replace: true }, described('password'), true],
   [
-    'addresses by a password',
-    onlyOffice,
-    withPassword,
-    ['It no longer lists office. Clients can now sign in from any address.'],
+    'a form with only addresses',
+    both,
+    { ...onlyOffice, replace: true },
+    described('addresses', { from: ['office'] }),
+    false,
   ],
-  [
-    "a port's addresses",
-    { ...onlyOffice, site: '5432' },
-    { ...onlyOffice, site: '5432', from: ['192.0.2.7'] },
-    ['It no longer lists office.'],
-  ],
-  ['a password by another', withPassword, withPassword, []],
-  ['addresses by more', onlyOffice, { ...onlyOffice, from: ['office', '192.0.2.7'] }, []],
-  ["nothing, with another site's rule", { ...onlyOffice, site: 'b.com' }, withPassword, []],
-])('the plan reports what is lost if a rule replaces %s', async (_, first, second, effects) => {
-  const { protect } = createCluster();
+])('a request with %s leaves the expected rule', async (_, first, second, expected, keepsSessions) => {
+  const { protect, stored } = createCluster();
   await protect(first);
-  const messages = await protect({ ...second, planOnly: true });
-  const warnings = messages.flatMap(({ plan }) => plan?.warnings ?? []);
-  expect(warnings.filter((text) => text.includes('replaces the previous'))).toEqual(
-    effects.map((effect) => expect.stringContaining(effect)),
-  );
+  const [before] = (await stored()).protection;
+  await protect(second);
+  const [after] = (await stored()).protection;
+  expect(describeProtection(await stored())).toEqual([expected]);
+  expect([after.id === before.id, after.password_hash === before.password_hash]).toEqual([
+    keepsSessions,
+    keepsSessions,
+  ]);
+});
+
+test.each([withPassword, onlyOffice])(
+  'both parts for a site with only $access need a flag',
+  async (first) => {
+    const { protect } = createCluster();
+    await protect(first);
+    await expect(protect(either)).rejects.toMatchObject({
+      code: 'refused',
+      hint: expect.stringContaining('--either'),
+    });
+  },
+);
+
+test('a path becomes public under a wider rule only on purpose, and can inherit that rule again', async () => {
+  const { protect, stored } = createCluster();
+  await protect({});
+  await protect({ site: '/hook', ...onlyOffice });
+  const unprotect = { site: '/Hook', access: 'public' };
+  await protect(unprotect);
+  await expect(protect(unprotect)).rejects.toMatchObject({
+    code: 'refused',
+    hint: expect.stringContaining('covey domain unprotect shop /Hook --public'),
+  });
+  await protect({ ...unprotect, exception: true });
+  await protect(unprotect);
+  // A peer of 0.5.0 reads this hash as a password that nobody has.
+  expect((await stored()).protection).toMatchObject([
+    { site: '*' },
+    { site: '*/Hook', public: true, password_hash: '!' },
+  ]);
+  await protect({ site: '/hook', access: 'inherit' });
+  expect((await stored()).protection).toMatchObject([{ site: '*' }]);
+});
+
+test('a rule of 0.5.0 stays an exception until it is tightened, but does not become one', async () => {
+  const services: object[] = [];
+  const protection = ['a.com', 'a.com/admin', 'b.com/admin'].map((site) => ({ site, id: site, services }));
+  const { protect, stored } = createCluster({ protection });
+  const exceptions = async () =>
+    describeProtection(await stored()).flatMap(({ site, exception }) => (exception ? site : []));
+  await protect(withPassword);
+  await protect({ site: 'a.com/admin', ...withPassword });
+  expect(await exceptions()).toEqual(['a.com/admin']);
+  await protect({ site: 'a.com/admin', access: 'unchanged', exception: false });
+  expect(await exceptions()).toEqual([]);
+  expect((await stored()).protection.at(-1)).toMatchObject({ site: 'a.com/admin', services });
+});
+
+test.each<Partial<ProtectRequest>>([
+  { site: 'a.com', ...onlyOffice },
+  { site: 'a.com/admin' },
+  { site: '' },
+  { site: '/admin', exception: true },
+  { site: 'a.com/hook', access: 'public', exception: true },
+])('the request %j is refused while a node has version 0.5.0', async (request) => {
+  const { protect } = createCluster({ version: '0.5.0' });
+  await protect({ site: 'a.com' });
+  await protect({ site: 'b.com', ...either });
+  await expect(protect(request)).rejects.toThrow('a newer version of covey on n1');
 });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { AuthenticatedCaller } from '../../../../../src/access/authenticate.ts';
 import { NO_LIMITS } from '../../../../../src/access/people.ts';
+import type { ProtectionRule } from '../../../../../src/app/protection.ts';
 import { viewOf } from '../../../../../src/cluster/view.ts';
 import { createSiteAccessCheck } from '../../../../../src/handlers/routes/site-protection/access-check.ts';
 import { createSiteSigner } from '../../../../../src/handlers/routes/site-protection/signing.ts';
@@ -27,9 +28,10 @@ function createSite() {
     if (user === undefined) throw new CoveyError('denied', 'The token is not valid.');
     return { ...user, name, user: name, tokenId: name };
   };
-  const protection = [{ site: '*', id: 'first' }];
+  const protection: ProtectionRule[] = [{ site: '*', id: 'first' }];
+  const domains = ['shop.com', '*.shop.com', 'shop.org'];
   const stored = () =>
-    JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', owner: 'owner', protection });
+    JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', owner: 'owner', domains, protection });
   const clock = { now: 0 };
   const loadSigner = async () => createSiteSigner('key', () => clock.now);
   const check = createSiteAccessCheck({
@@ -42,7 +44,6 @@ function createSite() {
     isOwnCall: async () => false,
   });
   const kv = fakeKv();
-  kv.write('app/shop', stored());
   const visit = async (url: string, headers: object = {}) => {
     const { protocol, host, origin } = new URL(url);
     const request = readSiteRequest({
@@ -54,10 +55,12 @@ function createSite() {
       ...headers,
     });
     if (request === undefined) throw new Error(`${url} is malformed.`);
-    const { status, headers: { location = '', 'set-cookie': cookie = '' } = {} } = await check(request);
-    return { status, location, cookie: cookie.replace(/;.*/, '') };
+    const { status, headers: { location = '' } = {}, cookies = [] } = await check(request);
+    const [cookie = '', shared = ''] = cookies.map((each) => each.replace(/;.*/, ''));
+    return { status, location, cookie, shared };
   };
   const openSite = async (ticket: string, user: string, app = 'shop') => {
+    kv.write('app/shop', stored());
     const call = { caller: authenticate(user), signal: new AbortController().signal };
     return (await openSiteHandler({ kv }, loadSigner)({ app, ticket }, call)).url ?? '';
   };
@@ -108,6 +111,48 @@ test("a site user's session is valid only for their current sites", async () => 
   expect(await visit('https://a.shop.com/admin', { cookie })).toMatchObject({ status: 401 });
   users.set('member', { role: 'site-user', sites: ['shop.com'] });
   expect(await visit('https://a.shop.com/wiki/page', { cookie })).toMatchObject({ status: 401 });
+});
+
+test("a sign-in covers the app's other hosts in the same domain, from the same address and for the same time", async () => {
+  const { visit, clock } = createSite();
+  const client = { 'covey-client': '192.0.2.7' };
+  const { shared: cookie } = await visit('https://shop.com/', { ...client, ...withToken('member') });
+  clock.now = 11 * 60 * 60_000;
+  const exchanged = await visit('https://a.shop.com/wiki', { ...client, cookie });
+  expect(exchanged).toMatchObject({ status: 204, cookie: expect.stringMatching(/^__Host-/) });
+  for (const [url, headers] of [
+    ['https://a.shop.com/wiki', { 'covey-client': '192.0.2.8' }],
+    ['https://a.shop.com/wiki', { ...client, 'covey-forwarded-for': '192.0.2.8' }],
+    ['https://a.shop.com/admin', client],
+    ['https://shop.org/', client],
+  ] as const)
+    expect(await visit(url, { ...headers, cookie })).toMatchObject({ status: 401 });
+  expect(await visit('https://a.shop.com/wiki', { cookie: exchanged.cookie })).toMatchObject({ status: 204 });
+  clock.now = 12 * 60 * 60_000;
+  expect(await visit('https://a.shop.com/wiki', { cookie: exchanged.cookie })).toMatchObject({ status: 401 });
+});
+
+test('one single sign-on satisfies all rules that exist at that time', async () => {
+  const { visit, signInAtWebUi, protection } = createSite();
+  protection.push({ site: '*/admin', id: 'second', adds: true });
+  const { url, cookie: state } = await signInAtWebUi('https://shop.com/admin', 'viewer');
+  const { cookie } = await visit(url, { cookie: state });
+  for (const path of ['/', '/admin'])
+    expect(await visit(`https://shop.com${path}`, { cookie })).toMatchObject({ status: 204 });
+  protection.fill({ site: '*', id: 'third' }, 0, 1);
+  expect(await visit('https://shop.com/admin', { cookie })).toMatchObject({ status: 401 });
+});
+
+test.each([
+  ['https://shop.org', 200],
+  ['https://a.shop.com', 200],
+  ['https://shop.com:8443', 401],
+  ['http://shop.com', 401],
+  ['https://other.com', 401],
+  ['null', 401],
+])('a CORS preflight from %s gets the status %i from the peer', async (origin, status) => {
+  const headers = { 'covey-method': 'OPTIONS', 'access-control-request-method': 'PUT', origin };
+  expect(await createSite().visit('https://shop.com/', headers)).toMatchObject({ status });
 });
 
 test('a site user gets no grant for another site, and cannot find out whether an app exists', async () => {
