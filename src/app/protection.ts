@@ -26,6 +26,8 @@ export const protectionRuleSchema = z.looseObject({
   adds: z.boolean().optional(),
   /** True for an exception that admits everyone. Its path matches whole segments only. */
   public: z.boolean().optional(),
+  /** The site of the rule from which this one was inherited, and whose changes it follows. */
+  inherited_from: z.string().optional(),
   /** The services that the rule has covered, each with the path of its site. Their new hosts inherit it. */
   services: z.array(z.looseObject({ name: z.string(), path: z.string() })).optional(),
 });

@@ -19,15 +19,10 @@ export function withInheritedRules(
   { isCopy }: { isCopy: boolean },
 ): AppAccess {
   const served = listEntrances(before);
-  // The command may have replaced a rule, whose new version then is the one to inherit.
-  const donors = before.rules.flatMap((rule) => {
-    const current = isCopy ? rule : next.rules.find(({ site }) => site === rule.site);
-    return current ? { ...current, services: rule.services ?? [] } : [];
-  });
-  const rules = next.rules.map((rule) => {
-    const donor = isCopy ? undefined : donors.find(({ site }) => site === rule.site);
-    return donor ?? rule;
-  });
+  const donors = before.rules;
+  const rules = isCopy
+    ? [...next.rules]
+    : next.rules.map((rule) => donors.find(({ site }) => site === rule.site) ?? rule);
   for (const route of next.routes.sites) {
     const root = route.path.toLowerCase();
     const isServed = entrancesAt(served, route.host, root).some(
@@ -63,7 +58,7 @@ function inheritedSiteRules(
     .map(({ site }) => splitProtectedSite(site).host)
     .filter((host) => host !== EVERY_SITE);
   const inherited = own.flatMap((donor) => {
-    const { services: _, ...rule } = donor;
+    const { services: _, inherited_from: __, ...rule } = donor;
     const { host, path } = splitProtectedSite(rule.site);
     // An exception admits further clients, so it is inherited only if all hosts of the service have it.
     const isEverywhere = [...hosts, ...ruleHosts].every((each) =>
@@ -82,7 +77,7 @@ function inheritedSiteRules(
     });
     return [...new Set(paths)].flatMap((each) => {
       const adds = !(staysException && (each === path || path === ''));
-      const copy = { ...rule, ...(adds && { adds }) };
+      const copy = { ...rule, ...(adds && { adds }), ...(!isCopy && { inherited_from: rule.site }) };
       const isWide = isCopy && host === EVERY_SITE && (each === path || path === '');
       const isFree = !next.rules.some(({ site }) => site === rule.site);
       return isWide && isFree ? copy : { ...copy, site: `${route.host}${each}` };
@@ -131,20 +126,30 @@ function withInheritedPortRules(before: AppAccess, next: AppAccess): PortProtect
   return rules.toSorted((a, b) => a.port - b.port);
 }
 
-/** Returns the rules in which the inherited copies of a replaced rule have changed with it. */
+/**
+ * Returns the rules after a command has changed some of them. The inherited copies of a changed rule follow
+ * it. A copy that was changed itself, or whose original is removed, is no longer one.
+ */
 export function withUpdatedCopies(
   before: readonly ProtectionRule[],
   rules: readonly ProtectionRule[],
 ): ProtectionRule[] {
-  const replaced = before.flatMap((old) => {
-    const rule = rules.find(({ site }) => site === old.site);
-    return rule && !rule.public && !old.public && !isDeepStrictEqual(rule, old) ? { id: old.id, rule } : [];
+  const isChanged = (rule: ProtectionRule) => !before.some((old) => isDeepStrictEqual(old, rule));
+  const own = rules.map((rule): ProtectionRule => {
+    const { inherited_from: _, ...detached } = rule;
+    const isOrphan = !rules.some(({ site }) => site === rule.inherited_from);
+    return isChanged(rule) || isOrphan ? detached : rule;
   });
-  return rules.map((copy) => {
-    const source = before.includes(copy) && replaced.find(({ id }) => id === copy.id)?.rule;
-    if (!source) return copy;
-    const { adds: _, services: __, ...fields } = source;
-    const { site, adds, services } = copy;
-    return { ...fields, site, ...(adds !== undefined && { adds }), ...(services && { services }) };
+  const sites = rules.filter(isChanged).map(({ site }) => site);
+  const changed = new Map(own.flatMap((rule) => (sites.includes(rule.site) ? [[rule.site, rule]] : [])));
+  return own.map((copy) => {
+    const { site, adds, services, inherited_from: origin } = copy;
+    const source = changed.get(origin ?? '');
+    // A path becomes public only where a command names it.
+    if (source === undefined || source.public) return copy;
+    const { adds: _, services: __, ...terms } = source;
+    const followed = { ...terms, site, adds: Boolean(adds || source.adds), services, inherited_from: origin };
+    changed.set(site, followed);
+    return followed;
   });
 }

@@ -29,11 +29,15 @@ export function checkAccess(
   const { app, opens } = request;
   const change: AccessChange = update.access ?? accessChangeOf({ old, next: update.record, opens });
   const after = accessOf(update.record);
+  // A record of 0.5.0 lacks some routes, which the change has.
+  const isPartial = old !== undefined && accessOf(old).routes.is_partial && !old.trial;
   // The app is down during a failover, and has no other release to choose.
   const widenings = request.isTakeover ? [] : findWidenings(change, after);
   return {
     entrances: {
-      before: old ? entrancesOf(app, change.before, view) : [],
+      before: old
+        ? entrancesOf(app, { ...accessOf(old), ...(isPartial && { routes: change.before.routes }) }, view)
+        : [],
       after: entrancesOf(app, after, view),
     },
     error: widenings.length === 0 ? undefined : wideningError(request, widenings),

@@ -95,6 +95,8 @@ it("requires the app's allowlist in a preview, besides the sign-in", async () =>
   const { name } = apps.find(({ urls }) => urls.includes(`https://${host}`));
   onTestFinished(() => removeApp(name));
   await expect.poll(() => statusOf(host), WAIT).toBe(403);
+  await covey('domain', 'protect', APP, '--from', '198.51.100.7');
+  expect(JSON.stringify((await record(name))?.protection)).toContain('198.51.100.7');
 });
 
 it('opens no port for a copy from a backup', async () => {

@@ -33,7 +33,8 @@ export function admitAccess(
     assertNodesHaveVersion('0.6.0', master, 'A new release of an app with a protected port needs');
   }
   const { record: inherited, change } = inheritAccess({
-    old: original?.record ?? old,
+    // The command asks for its own rules, so the release is compared with the app under those rules.
+    old: original?.record ?? (old && { ...old, protection, port_protection: portProtection }),
     next,
     runningRoutes: original ? undefined : release.runningRoutes,
     opens: operation.opens,

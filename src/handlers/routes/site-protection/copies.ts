@@ -1,7 +1,9 @@
 // A copy of an app is at least as closed as the app. Its hosts inherit the app's rules in the deploy, and
 // these functions add the rule that makes the rest of the copy private.
-import { accessOf } from '../../../app/entrances/access.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { accessOf, withAccess } from '../../../app/entrances/access.ts';
 import { withBoundRules } from '../../../app/entrances/binding.ts';
+import { withInheritedRules } from '../../../app/entrances/inheritance.ts';
 import { userSettingsOf } from '../../../app/model.ts';
 import { isAddressOnly, NO_PASSWORD, type ProtectionRule } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
@@ -10,6 +12,10 @@ import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { EVERY_SITE, splitProtectedSite } from '../../../render/protection.ts';
 import { requestedProtectionRule, signInRule } from './protection-rules.ts';
+
+/** Whether all sites ask for a password or the sign-in. */
+const needsCredentials = (rules: readonly ProtectionRule[]): boolean =>
+  rules.some((rule) => rule.site === EVERY_SITE && !rule.public && !isAddressOnly(rule));
 
 /**
  * Returns the preview's own rules, and the record whose rules it inherits. Both are absent if an existing
@@ -39,10 +45,32 @@ export async function previewProtection(
   }
   if (isUnchanged) return {};
   const inherited = requested.access ? withoutReplacedRules(record, requested.access) : record;
-  const hasCredentials = inherited.protection?.some(
-    (each) => each.site === EVERY_SITE && !each.public && !isAddressOnly(each),
-  );
-  return { protection: rule && !hasCredentials ? [rule] : [], original: { record: inherited, isCopy: true } };
+  return {
+    protection: rule && !needsCredentials(inherited.protection ?? []) ? [rule] : [],
+    original: { record: inherited, isCopy: true },
+  };
+}
+
+/**
+ * Returns a preview's record after a command has changed the rules of its app. The new rules replace the
+ * preview's copies of the previous ones. A rule that the app loses stays.
+ */
+export function withRulesOfOriginal(preview: AppRecord, previous: AppRecord, original: AppRecord): AppRecord {
+  const [before, { rules: all, ...access }] = [accessOf(previous).rules, withBoundRules(accessOf(original))];
+  const isNew = (rule: ProtectionRule) => !rule.public && !before.some((old) => isDeepStrictEqual(old, rule));
+  const sites = accessOf(original)
+    .rules.filter(isNew)
+    .map(({ site }) => site);
+  if (sites.length === 0) return preview;
+  const replaced = before.filter(({ site }) => sites.includes(site)).map(({ id }) => id);
+  const own = accessOf(preview);
+  const kept = own.rules.filter(({ id }) => !replaced.includes(id));
+  // The rules that were not changed fill the places of copies that had the same ID.
+  const donors = all.filter(({ site, id }) => sites.includes(site) || replaced.includes(id));
+  const staysPrivate = needsCredentials(own.rules) && !needsCredentials([...kept, ...donors]);
+  const rules = staysPrivate ? [...kept, signInRule(EVERY_SITE)] : kept;
+  const change = { before: { ...access, rules: donors, portRules: [] }, opens: [] };
+  return withAccess(preview, withInheritedRules(change, { ...own, rules }, { isCopy: true }));
 }
 
 /**

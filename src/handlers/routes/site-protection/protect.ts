@@ -17,6 +17,7 @@ import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { assertAddressListsUsable } from './address-rules.ts';
 import { withPortAccess } from './port-rules.ts';
+import { protectPreviews } from './protect-previews.ts';
 import {
   type RuleChange,
   requestedRuleChange,
@@ -38,35 +39,37 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
       const from = parseClientAddresses(request.from);
       const change = await requestedRuleChange(site, request, from);
       const kind = isPublic ? 'unprotect' : 'protect';
-      await runOperation(
-        deps,
-        { ...commonRequestFields(call, request, emit), app, kind },
-        async (operation) => {
-          const { signal, tenant } = operation;
-          const records = await loadRecords(deps.kv, signal);
-          const existing = findApp(records, app);
-          await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
-          const { protection } = existing.record;
-          const old = protection
-            ? { ...existing.record, protection: withoutIdleExceptions(protection) }
-            : existing.record;
-          const record =
-            port === undefined
-              ? withSiteAccess({ name: app, record: old }, change, { isSiteNamed: request.site !== '' })
-              : withPortAccess({ name: app, record: old }, port, from);
-          const nodes = reportedPeers(deps.gossip, await deps.members());
-          assertRulesSupported(nodes, protection, record.protection);
-          const steps = createPlanBuilder(deps.node);
-          steps.commit(`${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`);
-          const warnings = [
-            ...protectionWarnings(record),
-            ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
-          ];
-          const plan = { app, operation: kind, steps: steps.list, warnings } as const;
-          await operation.execute(plan, existing, ruleChangeOf(old, record), record.deploy_id ?? '');
-        },
-      );
-      if (!isPublic && !request.planOnly) await assertInEffect(deps, app, call.signal);
+      const operationRequest = { ...commonRequestFields(call, request, emit), app, kind } as const;
+      let committed: { previous: AppRecord; original: AppRecord } | undefined;
+      await runOperation(deps, operationRequest, async (operation) => {
+        const { signal, tenant } = operation;
+        const records = await loadRecords(deps.kv, signal);
+        const existing = findApp(records, app);
+        await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
+        const { protection } = existing.record;
+        const old = protection
+          ? { ...existing.record, protection: withoutIdleExceptions(protection) }
+          : existing.record;
+        const record =
+          port === undefined
+            ? withSiteAccess({ name: app, record: old }, change, { isSiteNamed: request.site !== '' })
+            : withPortAccess({ name: app, record: old }, port, from);
+        const nodes = reportedPeers(deps.gossip, await deps.members());
+        assertRulesSupported(nodes, protection, record.protection);
+        const steps = createPlanBuilder(deps.node);
+        steps.commit(`${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`);
+        const warnings = [
+          ...protectionWarnings(record),
+          ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
+        ];
+        const plan = { app, operation: kind, steps: steps.list, warnings } as const;
+        const update = ruleChangeOf(old, record);
+        await operation.execute(plan, existing, update, record.deploy_id ?? '');
+        committed = { previous: old, original: update.record };
+      });
+      if (isPublic || request.planOnly) return;
+      if (committed && port === undefined) await protectPreviews(deps, operationRequest, committed);
+      await assertInEffect(deps, app, call.signal);
     });
 }
 

@@ -13,8 +13,8 @@ export function ruleChangeOf(old: AppRecord, changed: AppRecord): RecordUpdate {
   const before = accessOf(old);
   const rules = withUpdatedCopies(before.rules, changed.protection ?? []);
   const record = { ...changed, ...(changed.protection && { protection: rules }) };
-  const missingIn = <Rule>(all: readonly Rule[], some: readonly Rule[]) =>
-    some.filter((rule) => !all.some((each) => isDeepStrictEqual(each, rule)));
+  const missingIn = <Rule extends object>(all: readonly Rule[], some: readonly Rule[]) =>
+    some.filter((rule) => !all.some((each) => isDeepStrictEqual(termsOf(each), termsOf(rule))));
   const opens = [
     ...missingIn(rules, before.rules).map(({ site }) => site),
     ...missingIn(before.rules, rules).flatMap(({ site, adds }) => (adds ? [] : site)),
@@ -26,3 +26,5 @@ export function ruleChangeOf(old: AppRecord, changed: AppRecord): RecordUpdate {
   );
   return { record, access: accessChangeOf({ old, next: record, opens: [...opens, ...peerPorts] }) };
 }
+
+const termsOf = (rule: object): object => ({ ...rule, inherited_from: undefined });

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseClientAddresses } from '../../../app/client-addresses.ts';
+import { withUpdatedCopies } from '../../../app/entrances/inheritance.ts';
 import {
   assertProtectFlagsComplete,
   assertServesSite,
@@ -13,7 +14,7 @@ import type { AppRecord } from '../../../app/record.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { UpRequest__Output as UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { assertAddressListsUsable } from './address-rules.ts';
-import { assertProtectablePort, withPortRule } from './port-rules.ts';
+import { assertProtectablePort, portsLike, withPortRule } from './port-rules.ts';
 import { withRuleChange } from './protection-rules.ts';
 
 /** The fields of an `Up` request that protect sites and ports. */
@@ -39,7 +40,12 @@ export async function protectionWithRequested(
   for (const entry of protect) {
     const port = parseProtectedPort(entry);
     if (port !== undefined) {
-      portRules = withPortRule(app, portRules, { port, from });
+      for (const each of record ? portsLike(record, port) : [port])
+        portRules = withPortRule(app, portRules, {
+          ...portRules.find((rule) => rule.port === each),
+          port: each,
+          from,
+        });
       continue;
     }
     const site = parseProtectedSite(entry);
@@ -51,7 +57,7 @@ export async function protectionWithRequested(
     if (!hasPart)
       rules = withRuleChange(app, rules, { site, access: from.length > 0 ? 'addresses' : 'sign-in', from });
   }
-  return { protection: rules, portProtection: portRules };
+  return { protection: withUpdatedCopies(record?.protection ?? [], rules), portProtection: portRules };
 }
 
 /** A mistyped site or port would leave the intended one public. Errors: `not-found`, `refused`. */

@@ -1,5 +1,6 @@
 import { accessOf } from '../../../app/entrances/access.ts';
-import { listEntrances } from '../../../app/entrances/list.ts';
+import type { Entrance } from '../../../app/entrances/entrance.ts';
+import { entrancesAt, listEntrances } from '../../../app/entrances/list.ts';
 import { methodOfRule, rulesForHost } from '../../../app/protection.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -8,6 +9,7 @@ import { createWarning } from '../../../lib/warnings.ts';
 /** Returns warnings about what an app's rules do not achieve. */
 export const protectionWarnings = (record: AppRecord): Problem[] => [
   ...otherEntranceWarnings(record),
+  ...otherHostWarnings(record),
   ...plainHttpWarnings(record),
 ];
 
@@ -29,6 +31,24 @@ function otherEntranceWarnings(record: AppRecord): Problem[] {
       fix: 'If a port leads to private content, run `covey domain protect APP PORT --from ADDRESS`, remove the port from the compose file, or add `--unpublish PORT` to `covey up`.',
     }),
   ];
+}
+
+/** Finds the paths that are restricted on one host, and public on another host of the same service. */
+function otherHostWarnings(record: AppRecord): Problem[] {
+  const entrances = listEntrances(accessOf(record));
+  const restricted = entrances.filter(({ kind, conditions }) => kind === 'path' && conditions.length > 0);
+  return [...Map.groupBy(restricted, ({ site }) => site?.path ?? '')].flatMap(([path, rows]) => {
+    const isOpen = ({ service, conditions }: Entrance) =>
+      conditions.length === 0 && rows.some((row) => row.service === service);
+    const hosts = [...new Set(entrances.flatMap(({ site }) => site?.host ?? []))];
+    const open = hosts.filter((host) => entrancesAt(entrances, host, path).some(isOpen));
+    if (open.length === 0) return [];
+    return createWarning('protection-bypassed', {
+      subject: path,
+      message: `The path ${path} of the same service is public on ${open.join(', ')}.`,
+      fix: `To cover all hosts, protect the site \`'*${path}'\` instead.`,
+    });
+  });
 }
 
 function plainHttpWarnings(record: AppRecord): Problem[] {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { withRulesOfOriginal } from '../../../../src/handlers/routes/site-protection/copies.ts';
 import { publish } from '../../../support/routed-app.ts';
 import {
   admissionsOf,
@@ -88,6 +89,15 @@ describe.each([
   });
 });
 
+test('a deploy may change the addresses of a rule, and a host that it adds gets the new ones', () => {
+  const protection = [{ ...office('shop.test'), from: ['vpn'] }];
+  const app = up(protect(shop(), office('shop.test')), undefined, {
+    protection,
+    addDomains: ['www.test=web:80'],
+  });
+  expect(admissionsOf(app)).toMatchObject({ 'shop.test': 'vpn', 'www.test': 'vpn' });
+});
+
 describe('a new host', () => {
   test('inherits the rule of a host that was removed earlier', () => {
     const without = up(protect(shop(), password('shop.test')), undefined, { removeDomains: ['shop.test'] });
@@ -142,6 +152,15 @@ describe('a new host', () => {
     });
     const changed = protect(app, { ...office('shop.test/admin'), id: 'new', from: ['vpn'] });
     expect(admissionsOf(changed)['www.shop.test/admin']).toBe('vpn');
+  });
+
+  test('can get a rule of its own, which does not change the original', () => {
+    const app = up(protect(shop(), password('shop.test')), undefined, {
+      addDomains: ['staging.test=web:80'],
+    });
+    const copy = app.record.protection.find(({ site }) => site === 'staging.test');
+    const changed = protect(protect(app, { ...copy, from: ['vpn'] }), office('shop.test'));
+    expect(admissionsOf(changed)).toMatchObject({ 'shop.test': 'office', 'staging.test': 'vpn or password' });
   });
 
   test("is refused if it would skip the service's own password", () => {
@@ -254,6 +273,23 @@ describe('a rollback', () => {
 });
 
 describe('a copy', () => {
+  test.each([
+    ['a first allowlist', undefined, office('*'), 'sign-in and office'],
+    ['other addresses', office('*'), { ...office('*'), from: ['vpn'] }, 'sign-in and vpn'],
+    ['an allowlist instead of its password', password('*'), office('*'), 'sign-in and office'],
+  ])('follows its app to %s', async (_, first, second, expected) => {
+    const app = first ? protect(shop(), first) : shop();
+    const record = withRulesOfOriginal((await preview(app)).record, app.record, protect(app, second).record);
+    expect(admissionsOf({ record })['try-shop.test']).toBe(expected);
+  });
+
+  test('no longer accepts a password that its app has replaced', async () => {
+    const app = protect(shop(), password('*'));
+    const changed = protect(app, password('*', 'other'));
+    const { protection } = withRulesOfOriginal((await preview(app)).record, app.record, changed.record);
+    expect(protection).toMatchObject([{ site: '*', password_hash: 'other' }]);
+  });
+
   test('from an older backup has the rules that the app has now', () => {
     const saved = shop();
     const copy = restoreAs(protect(saved, office('shop.test')), 'copy', saved, 'copy.apps.test');

@@ -160,7 +160,9 @@ async function apply(app, step) {
     }
     case 'protect': {
       const replaced = rules.find((rule) => rule.site === step.site);
-      const changed = rules.filter(({ id }) => id === replaced?.id).map((rule) => rule.site);
+      const changed = rules
+        .filter((rule) => rule === replaced || (rule.inherited_from && rule.id === replaced?.id))
+        .map((rule) => rule.site);
       const rule = { ...step.terms, site: step.site, id: `${step.terms.id} ${step.site}` };
       return { next: simulated.protect(app, rule), opened: [...changed, ...(rule.adds ? [] : [step.site])] };
     }
