@@ -79,7 +79,7 @@ const ROUTE_READERS = [
   '^src/app/entrances/(describe-routes|old-routes|record-traits|text-routes)[.]ts$',
   '^src/app/definition/proxy-routes[.]ts$',
   // Not converted yet.
-  '^src/handlers/(up/settings-handler|routes/site-protection/port-rules)[.]ts$',
+  '^src/handlers/up/settings-handler[.]ts$',
 ];
 
 const HANDLERS = join(import.meta.dirname, 'src/handlers');

@@ -10,7 +10,6 @@ import {
 } from '../../compose/model.ts';
 import type { ServiceRoutes } from '../../definition/service-routes.ts';
 import type { SummaryPort } from '../summary.ts';
-import { portInText } from './proxy-labels.ts';
 import { isStartedService } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
 import { containerPortOf, hostPortOf, isTcpPort, tlsTwinOf } from './web-ports.ts';
@@ -74,10 +73,6 @@ export function routePorts(model: ProjectModel, options: PortOptions): PortPlan 
 
 /** Returns the name of the HAPROXY entry for a node port. It is unique in the cluster. */
 const proxiedPortName = (project: string, published: number): string => `${project}-port-${published}`;
-
-/** Returns the node ports of the generated entries among the names of an app's HAPROXY entries. */
-export const proxiedPortsIn = (names: readonly string[]): number[] =>
-  names.flatMap((name) => portInText(/^[a-z\d]+-port-(\d+)$/.exec(name)?.[1]) ?? []);
 
 type GeneratedPorts = NonNullable<ServiceRoutes['ports']>;
 
