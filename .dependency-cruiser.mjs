@@ -126,6 +126,8 @@ const browserSafe = [
   'lib/bytes',
   'lib/catalog',
   'lib/durations',
+  'lib/entrance-support',
+  'lib/entrance-text',
   'lib/errors',
   'lib/failover-texts',
   'lib/input-rules',

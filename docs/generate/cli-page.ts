@@ -23,8 +23,9 @@ Results go to standard output. An error goes to standard error as \`covey: MESSA
 [Errors](errors.md) explains the error codes. Ctrl-C cancels the command, and the peer undoes the operation unless it is
 already committed.
 
-An operation prints its name, the services that it changes and why, its warnings and its result. It prints the app's
-URLs as soon as the nodes serve them, even if the images are still being copied to the replica:
+An operation prints its name, the services and [entrances](entrances.md#the-list) that it changes, its warnings and its
+result. It prints the app's URLs as soon as the nodes serve them, even if the images are still being copied to the
+replica:
 
 \`\`\`
 [  2.0s] node1  pull and build the images  running
@@ -40,7 +41,7 @@ Requests waited up to 0.9 s. Largest cause (0.5 s): the step "start web" on node
 | --- | --- |
 | A terminal | The running steps are redrawn at the bottom. A step that took at least 2 seconds leaves a line. Set \`NO_COLOR\` to disable colors. |
 | A pipe or a file | A step gets a line after 2 seconds, and another one every 30 seconds. |
-| A confirmation prompt | None. The changed services and the warnings describe the effects. |
+| A confirmation prompt | None. The changed services and entrances, and the warnings, describe the effects. |
 | \`--plan\` | The list of all steps. Nothing runs. |
 | \`--verbose\` | The list of all steps, and then each step with its full output. |
 

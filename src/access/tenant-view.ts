@@ -37,8 +37,10 @@ export interface TenantView {
    * Like `redact`, for a field of a message. A value that only happens to equal the name of
    * another owner's app, such as the state "live" or the service "web", is left unchanged. So is
    * such a word in the summary of a plan, which describes only the tenant's own compose project.
+   * An entrance that is a link from another owner's app loses its name.
+   * @param parent the message that has the field
    */
-  redactField(text: string, path: readonly string[]): string;
+  redactField(text: string, path: readonly string[], parent?: object): string;
 }
 
 /**
@@ -49,6 +51,9 @@ export const isPlainAppName = (name: string): boolean => /^[a-z0-9-]+$/.test(nam
 
 /** The fields whose value can be the name of another app. */
 const APP_NAME_FIELDS = ['app', 'apps', 'subject'];
+
+/** The fields of an entrance that have one of a few fixed values. */
+const ENTRANCE_CONSTANT_FIELDS = ['kind', 'clients', 'method'];
 
 const OTHER_APP = 'another app';
 const OTHER_REPOSITORY = 'another repository';
@@ -106,8 +111,14 @@ export function createTenantView(
     owns: (app) => app !== undefined && names.has(app),
     isForeign: (app) => others.some(({ name }) => name === app),
     redact: (text) => redactWords(text, false),
-    redactField: (text, path) => {
-      const isValue = plainWords.has(text) && !APP_NAME_FIELDS.includes(path.at(-1) ?? '');
+    redactField: (text, path, parent = {}) => {
+      const field = path.at(-1) ?? '';
+      if (path.includes('entrances')) {
+        if (ENTRANCE_CONSTANT_FIELDS.includes(field)) return text;
+        if (field === 'name' && 'kind' in parent && parent.kind === 'link')
+          return names.has(text) ? text : '';
+      }
+      const isValue = plainWords.has(text) && !APP_NAME_FIELDS.includes(field);
       return redactWords(text, isValue || (path[0] === 'plan' && path[1] === 'summary'));
     },
   };
@@ -133,19 +144,22 @@ function wordPattern(words: readonly string[]): RegExp {
 
 /**
  * Returns a copy of a message with `change` applied to every string. Bytes are left unchanged.
- * @param change receives the names of the fields that lead to the string, without list indexes
+ * @param change receives the names of the fields that lead to the string, without list indexes, and
+ * the message that has the last of them
  */
 export function mapMessageStrings<T>(
   message: T,
-  change: (text: string, path: readonly string[]) => string,
+  change: (text: string, path: readonly string[], parent: object) => string,
 ): T {
-  const walk = (value: unknown, path: readonly string[]): unknown => {
-    if (typeof value === 'string') return change(value, path);
-    if (Array.isArray(value)) return value.map((each) => walk(each, path));
+  const walk = (value: unknown, path: readonly string[], parent: object): unknown => {
+    if (typeof value === 'string') return change(value, path, parent);
+    if (Array.isArray(value)) return value.map((each) => walk(each, path, parent));
     if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, walk(each, [...path, key])]));
+    return Object.fromEntries(
+      Object.entries(value).map(([key, each]) => [key, walk(each, [...path, key], value)]),
+    );
   };
-  return walk(message, []) as T;
+  return walk(message, [], {}) as T;
 }
 
 /** Returns all strings of a message, joined by newlines. Byte fields are skipped. */

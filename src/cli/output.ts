@@ -58,17 +58,21 @@ function printErrorJson(code: string, message: string, hint: string | undefined)
 
 /** Formats rows as aligned columns under their titles. Returns `empty` if there are no rows. */
 export function formatTable(titles: string[], rows: string[][], empty: string): string {
-  if (rows.length === 0) return empty;
-  const cells = [titles, ...rows].map((row) => row.map(sanitizeLine));
-  const widths = titles.map((_, column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)));
-  return cells
-    .map((row) =>
-      row
-        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-        .join('  ')
-        .trimEnd(),
-    )
-    .join('\n');
+  return rows.length === 0 ? empty : alignRows([titles, ...rows]).join('\n');
+}
+
+/** Returns a line for each row, with aligned columns. */
+export function alignRows(rows: readonly (readonly string[])[]): string[] {
+  const cells = rows.map((row) => row.map(sanitizeLine));
+  const widths: number[] = [];
+  for (const row of cells)
+    for (const [column, cell] of row.entries()) widths[column] = Math.max(widths[column] ?? 0, cell.length);
+  return cells.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd(),
+  );
 }
 
 /** Reduces untrusted text to one line without terminal control sequences. */

@@ -8,6 +8,7 @@ import { formatSize } from '../lib/bytes.ts';
 import { formatElapsed } from '../lib/durations.ts';
 import { waitText } from '../lib/wait-text.ts';
 import { readWarnings } from '../lib/warnings.ts';
+import { entranceChangeLines } from './entrance-text.ts';
 import { sanitizeLine } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
@@ -18,14 +19,20 @@ export interface PlanTextOptions {
   shown?: Plan | undefined;
   /** True if the command has already printed which operation it runs. */
   isAnnounced?: boolean | undefined;
+  /** True if the command has printed all entrances of an app that had none before. */
+  areEntrancesListed?: boolean | undefined;
 }
 
-/** Returns a plan's heading, the changes to its services, its steps, its estimates and its warnings. */
+/** Returns a plan's heading, the changes to its services and entrances, its steps, its estimates and its warnings. */
 export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTextOptions = {}): string[] {
-  const { hasSteps = false, shown, isAnnounced = false } = options;
+  const { hasSteps = false, shown, isAnnounced = false, areEntrancesListed = false } = options;
   const ifNew = (linesOf: (plan: Plan) => string[]): string[] =>
     shown && isDeepStrictEqual(linesOf(shown), linesOf(plan)) ? [] : linesOf(plan);
-  const details = [...ifNew(serviceChangeLines), ...(hasSteps ? ifNew(stepListLines) : [])];
+  const details = [
+    ...ifNew(serviceChangeLines),
+    ...(areEntrancesListed ? [] : ifNew(entranceChangeLines)),
+    ...(hasSteps ? ifNew(stepListLines) : []),
+  ];
   const hasHeading = details.length > 0 || !(shown || isAnnounced);
   // An older peer's warnings name no app, and several apps of one command may get the same text.
   const planWarnings = readWarnings(plan).map((warning) => ({ app: plan.app, ...warning }));

@@ -41,6 +41,7 @@ export const workflowPlan = (
   summary: null,
   services: [],
   restoresData: false,
+  entrances: null,
   steps,
   ...planWarningFields(warnings),
 });

@@ -245,6 +245,7 @@ export function printPlanned(
   const changes = planLines(plan, printer, {
     hasSteps: hasSteps || session.verbose,
     isAnnounced: hasSummary,
+    areEntrancesListed: hasSummary && !context.stored && !context.isAdoption,
   });
   const lines = hasSummary
     ? [...summary, ...warningLines, ...(changes.length > 0 ? ['', ...changes] : [])]
@@ -267,7 +268,12 @@ function planSummaryLines(plan: Plan, { stored, isAdoption, isBrief = false }: S
   const isNewVolume = (volume: string) => !isAdoption && !stored?.volumes.includes(volume);
   return [
     `app: ${app}`,
-    ...summaryLines(summary, { hasReplica: slave !== '', isNewVolume, isBrief }),
+    ...summaryLines(summary, {
+      hasReplica: slave !== '',
+      isNewVolume,
+      isBrief,
+      entrances: plan.entrances?.after,
+    }),
     sanitizeLine(`nodes: ${master} (master), ${slaveText}`),
     // Without a slave, there is no replica whose lag a failover could lose.
     ...(summary.failover

@@ -1,20 +1,14 @@
 import { Command } from 'commander';
-import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
-import type { SiteProtection__Output as SiteProtection } from '../../generated/covey/v1/SiteProtection.ts';
-import { rulesForPath, siteRulesOf, splitProtectedSite } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
-import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
-import { listApps, loadAppSettings, resolveAppName } from '../names/resolve.ts';
 import { APP_HELP } from '../options.ts';
-import { formatTable, print, printJson, sanitizeLine } from '../output.ts';
-import { withPeer } from '../session.ts';
+import { sanitizeLine } from '../output.ts';
 import { addUpOperationFlags, runSettingsChange } from './change.ts';
 import { domainCheckCommand } from './domain-check.ts';
+import { domainListCommand } from './domain-list.ts';
 import { DOMAIN_SYNTAX } from './flags.ts';
 import { protectCommand, unprotectCommand } from './protect.ts';
 import { addLabelFlags, type LabelFlags, labelChangesOf } from './proxy-labels.ts';
-import { accessText, protectionsText } from './site-access.ts';
 
 const help = `
 Adding or removing a domain deploys the app's running commit. It creates a
@@ -57,7 +51,7 @@ export function domainCommand(): Command {
     .addHelpText('after', help)
     .addCommand(addCommand())
     .addCommand(removeCommand())
-    .addCommand(listCommand())
+    .addCommand(domainListCommand())
     .addCommand(domainCheckCommand())
     .addCommand(protectCommand())
     .addCommand(unprotectCommand())
@@ -84,55 +78,6 @@ function removeCommand(): Command {
     .action(async (app: string, removeDomains: string[], _: object, command: Command) => {
       await runSettingsChange(command, app, () => ({ removeDomains }));
     });
-}
-
-function listCommand(): Command {
-  return new Command('list')
-    .description("list an app's domains")
-    .argument('[app]', OPTIONAL_APP_HELP)
-    .addHelpText('after', '\nExample:\n  covey domain list shop')
-    .action(async (typed: string | undefined, _: object, command: Command) => {
-      const name = await appOrDefault(typed, command);
-      await withPeer(command, async (session) => {
-        const app = await resolveAppName(name, session);
-        const settings = await loadAppSettings(app, session);
-        const listed = (await listApps(session)).find((each) => each.name === app);
-        // The reply has no URLs for an app without settings.
-        const urls = settings.hasSettings ? settings.urls : (listed?.urls ?? []);
-        const reply = { ...settings, urls, protections: listed?.protections ?? [] };
-        if (session.json) printJson(reply);
-        else print(domainListText(reply));
-      });
-    });
-}
-
-/** Lists the stored domains, and then the sites that only the compose file declares. */
-export function domainListText({
-  app,
-  domains,
-  urls,
-  protections = [],
-}: Pick<SettingsReply, 'app' | 'domains' | 'urls'> & { protections?: readonly SiteProtection[] }): string {
-  const stored = domains.map((domain) => domain.split('='));
-  const addressOf = (url: string) => url.replace(/^\w+:\/\//, '').replace(/\/?\*?$/, '');
-  const declared = urls.filter((url) => !stored.some(([address]) => address === addressOf(url)));
-  const rows = [
-    ...stored.map(([address, upstream = 'inferred']) => [`https://${address}`, upstream, 'settings']),
-    ...declared.map((url) => [url, '-', 'compose file']),
-  ];
-  const empty = `${app} has no domains. Add one with \`covey domain add ${app} HOST\`.`;
-  const columns = ['URL', 'UPSTREAM', 'FROM'];
-  if (protections.length === 0) return formatTable(columns, rows, empty);
-  const withAccess = rows.map((row) => [...row, siteAccessText(addressOf(row[0] ?? ''), protections)]);
-  const table = formatTable([...columns, 'ACCESS'], withAccess, empty);
-  return `${table}\n\nProtected: ${sanitizeLine(protectionsText(protections))}`;
-}
-
-/** Returns who may open `HOST[:PORT][/PATH]`. */
-function siteAccessText(address: string, protections: readonly SiteProtection[]): string {
-  const { host, path } = splitProtectedSite(address);
-  const rules = rulesForPath(siteRulesOf(protections), host.replace(/:\d+$/, ''), path);
-  return rules.map(accessText).join(', and ') || 'public';
 }
 
 function baseCommand(): Command {

@@ -8,7 +8,7 @@ import { listApps } from '../names/resolve.ts';
 import { collectRepeatedOption, openOption } from '../options.ts';
 import { print } from '../output.ts';
 import type { CliSession } from '../session.ts';
-import { printSiteLogin, protectedTargetOf, protectionsText } from './site-access.ts';
+import { printSiteLogin, protectedTargetOf } from './site-access.ts';
 
 export interface LabelFlags {
   protect?: string[];
@@ -73,7 +73,6 @@ export async function reportProtectedSites(
       hint: `Run ${open.map(commandFor).join(' and ')}.`,
     });
   if (session.json) return;
-  for (const rule of rules) if (rule.from.length > 0) print(`Protected: ${protectionsText([rule])}`);
   const withSignIn = rules.filter((rule) => rule.method === 'sign-in' && rule.from.length === 0);
   if (withSignIn.length === 0) return;
   for (const { site } of withSignIn)

@@ -67,7 +67,7 @@ export function printSiteLogin(
 export const protectedTargetOf = ({ site, port }: SiteProtection): string => (port ? String(port) : site);
 
 /** Returns who is admitted. Examples: `password`, `only office`, `office, or sign-in`, `office and sign-in`. */
-export function accessText({ method, from = [], requiresBoth }: SiteProtection): string {
+function accessText({ method, from = [], requiresBoth }: SiteProtection): string {
   if (method === 'addresses') return `only ${from.join(', ')}`;
   return from.length === 0 ? method : `${from.join(', ')}${requiresBoth ? ' and' : ', or'} ${method}`;
 }

@@ -1,6 +1,8 @@
 import { isConfigSeed } from '../../app/settings/data/config-volumes.ts';
 import type { DifferenceId } from '../../app/settings/differences.ts';
-import { sanitizeLine } from '../output.ts';
+import type { Entrance__Output as Entrance } from '../../generated/covey/v1/Entrance.ts';
+import { entranceRow } from '../entrance-text.ts';
+import { alignRows } from '../output.ts';
 
 /** The fields that a plan's summary and the summary of a local analysis have in common. */
 export interface PrintableSummary {
@@ -55,23 +57,22 @@ export interface SummaryTextOptions {
   hasReplica?: boolean;
   /** Returns false for a volume that keeps its data. By default, every volume is new. */
   isNewVolume?: (volume: string) => boolean;
+  /** The entrances of a plan. They replace the summary's sites and ports, which lack the app's rules. */
+  entrances?: readonly Entrance[] | undefined;
 }
 
-/** Returns the sections of a summary: services, sites, ports, data, needs and differences. */
+/** Returns the sections of a summary: services, entrances, data, needs and differences. */
 export function summaryLines(summary: PrintableSummary, options: SummaryTextOptions = {}): string[] {
   const { services, sites, ports, paths, needs, differences } = summary;
-  const { isBrief = false } = options;
-  const portsOfSites = isBrief ? ports.filter((port) => sites.some((site) => replacesPort(site, port))) : [];
+  const { isBrief = false, entrances } = options;
   return [
     ...alignedSection(
       'services',
       services.map((service) => [service.name, imageText(service)]),
     ),
-    ...alignedSection(
-      'sites',
-      sites.map((site) => [site.url, upstreamText(site, portsOfSites)]),
-    ),
-    ...portLines(ports.filter((port) => !portsOfSites.includes(port))),
+    ...(entrances
+      ? alignedSection('entrances', entrances.map(entranceRow))
+      : [...siteLines(sites), ...portLines(ports)]),
     ...alignedSection(
       'data',
       paths.flatMap((path) => pathRows(path, options)),
@@ -81,20 +82,11 @@ export function summaryLines(summary: PrintableSummary, options: SummaryTextOpti
   ];
 }
 
-type PrintableSite = PrintableSummary['sites'][number];
-
-const replacesPort = (
-  site: PrintableSite,
-  { reach, service, target }: PrintableSummary['ports'][number],
-): boolean => reach === 'site' && service === site.service && target === `${site.port}`;
-
-function upstreamText(site: PrintableSite, ports: PrintableSummary['ports']): string {
-  const upstream = site.port === 0 ? site.service : `${site.service}:${site.port}`;
-  const replaced = ports
-    .filter((port) => replacesPort(site, port))
-    .flatMap(({ published }) => published || []);
-  return replaced.length === 0 ? upstream : `${upstream} (replaces port ${replaced.join(', ')})`;
-}
+const siteLines = (sites: PrintableSummary['sites']): string[] =>
+  alignedSection(
+    'sites',
+    sites.map(({ url, service, port }) => [url, port === 0 ? service : `${service}:${port}`]),
+  );
 
 function differenceRows(differences: PrintableSummary['differences'], isBrief: boolean): string[][] {
   const common = isBrief ? differences.filter(({ id }) => COMMON_DIFFERENCES.has(id)) : [];
@@ -149,8 +141,5 @@ function protectionText(path: PrintablePath, { hasReplica = true, isNewVolume }:
 /** Returns a title and indented rows with aligned columns, or nothing if there are no rows. */
 export function alignedSection(title: string, rows: readonly (readonly string[])[]): string[] {
   if (rows.length === 0) return [];
-  const cells = rows.map((row) => row.map(sanitizeLine));
-  const widthOf = (column: number) => Math.max(...cells.map((row) => row[column]?.length ?? 0));
-  const lines = cells.map((row) => row.map((cell, column) => cell.padEnd(widthOf(column))).join('  '));
-  return [`${title}:`, ...lines.map((line) => `  ${line}`.trimEnd())];
+  return [`${title}:`, ...alignRows(rows).map((line) => `  ${line}`.trimEnd())];
 }

@@ -1,3 +1,4 @@
+import { planEntrancesMessageOf } from '../../app/entrances/messages.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -50,6 +51,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
       }),
       services: [...(plan.services ?? [])],
       ...(plan.restoresData && { restoresData: true }),
+      ...(plan.entrances && { entrances: planEntrancesMessageOf(plan.entrances) }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),
     },
   });

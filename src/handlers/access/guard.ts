@@ -365,7 +365,7 @@ export function redactForTenant<T>(
 ): T {
   const isPublic = (path: readonly string[]) =>
     publicFields.some((field) => `${path.join('.')}.`.startsWith(`${field}.`));
-  return mapMessageStrings(reply, (text, path) =>
-    PROBLEM_CONSTANTS.has(text) || isPublic(path) ? text : tenantView.redactField(text, path),
+  return mapMessageStrings(reply, (text, path, parent) =>
+    PROBLEM_CONSTANTS.has(text) || isPublic(path) ? text : tenantView.redactField(text, path, parent),
   );
 }

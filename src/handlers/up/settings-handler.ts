@@ -1,21 +1,17 @@
-import { z } from 'zod';
 import { userSettingsOf } from '../../app/model.ts';
 import { restrictedSitesOf } from '../../app/protection.ts';
-import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
+import { type NamedRecord, siteUrls } from '../../app/record.ts';
 import { formatDomain } from '../../app/settings/domain.ts';
 import type { AppSource, DomainSetting } from '../../app/settings/settings.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { Source } from '../../generated/covey/v1/Source.ts';
-import type { SummaryPort } from '../../generated/covey/v1/SummaryPort.ts';
-import type { SummarySite } from '../../generated/covey/v1/SummarySite.ts';
-import { CoveyError, unlessInvalid } from '../../lib/errors.ts';
-import { argTexts, type Directive } from '../../render/caddyfile/ast.ts';
-import { parseCaddyfile } from '../../render/caddyfile/parser.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
+import { routesMessageOf } from './routes-message.ts';
 
 /**
  * Handles `Settings`. It reads from Consul's leader, because `covey up` decides by the reply which
@@ -23,7 +19,7 @@ import type { HostDnsChecks } from '../sites/index.ts';
  */
 export function settingsHandler(
   deps: Pick<HostDnsChecks, 'resolveHosts'> &
-    Pick<ClusterContext, 'kv'> & {
+    Pick<ClusterContext, 'kv' | 'memory'> & {
       variables: Pick<SecretsFeature['variables'], 'findDiffering'>;
     },
 ): RpcHandlers['Cluster']['Settings'] {
@@ -51,10 +47,7 @@ export function settingsHandler(
     }
     if (!withRoutes) return reply;
     const dns = await deps.resolveHosts(record.domains);
-    return {
-      ...reply,
-      routes: { sites: servedSitesOf(record), ports: forwardedPortsOf(record), dns },
-    };
+    return { ...reply, routes: { ...routesMessageOf(found, deps.memory.view()), dns } };
   };
 }
 
@@ -102,44 +95,3 @@ const sourceMessageOf = (source: AppSource): Source =>
         ...(source.template && { template: source.template }),
       }
     : { repo: source.repo, branch: source.branch };
-
-const serviceOf = (containers: AppRecord['ct'], container: string | undefined): string | undefined =>
-  Object.keys(containers).find((service) => containers[service] === container);
-
-const argumentsOf = (directives: readonly Directive[]): string[] =>
-  directives.flatMap((each) => [...argTexts(each), ...argumentsOf(each.block ?? [])]);
-
-/** Returns each site address of an app with each of the app's containers that its block names. */
-export function servedSitesOf({ caddyfile, ct }: Pick<AppRecord, 'caddyfile' | 'ct'>): SummarySite[] {
-  // The status reports an invalid Caddyfile.
-  const sites = unlessInvalid(() => parseCaddyfile(caddyfile))?.sites ?? [];
-  return sites.flatMap(({ addresses, directives }) =>
-    [...new Set(argumentsOf(directives))].flatMap((argument) => {
-      const [, container, port = 0] = /^(?:\w+:\/\/)?([\w.-]+)(?::(\d{1,5}))?\/?$/.exec(argument) ?? [];
-      const service = serviceOf(ct, container);
-      return service ? addresses.map(({ text: url }) => ({ url, service, port: Number(port) })) : [];
-    }),
-  );
-}
-
-const listenerSchema = z.object({
-  frontend: z.object({ bind: z.array(z.string()) }),
-  backends: z.array(z.object({ ct: z.string(), port: z.coerce.string() })),
-});
-
-/** Returns the ports that HAProxy opens for an app. Entries that share a listener open none. */
-export function forwardedPortsOf({ haproxy, ct }: Pick<AppRecord, 'haproxy' | 'ct'>): SummaryPort[] {
-  const listeners = Object.values(haproxy).flatMap((entry) => listenerSchema.safeParse(entry).data ?? []);
-  return listeners.flatMap(({ frontend, backends }) => {
-    const ports = new Set(frontend.bind.flatMap((bind) => /^\S*:([\d-]+)/.exec(bind)?.[1] ?? []));
-    return [...ports].flatMap((published) =>
-      backends.map((backend) => ({
-        service: serviceOf(ct, backend.ct) ?? backend.ct,
-        published,
-        target: backend.port,
-        protocol: 'tcp',
-        reach: 'every-node',
-      })),
-    );
-  });
-}

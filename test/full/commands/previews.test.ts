@@ -141,7 +141,7 @@ describe('covey domain protect', () => {
   it('requires a password across a move, and stores it nowhere', async () => {
     const [, password = ''] = /Password: +(\w+)/.exec(await covey('domain', 'protect', APP)) ?? [];
     expect([await statusOf(HOST), await statusOf(HOST, password)]).toEqual([401, 200]);
-    expect(await covey('domain', 'list', APP)).toContain('all sites (password)');
+    expect(await covey('domain', 'list', APP)).toMatch(/ site .* password$/m);
     expect(await covey('app', 'history', APP)).toContain('protect');
     expect(await findLeaks(password)).toEqual([]);
     await covey('move', APP, '--to', 'node2');

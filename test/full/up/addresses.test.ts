@@ -110,7 +110,7 @@ it('rejects the wrong client from the first request of a new app', async () => {
   const publish = [OFFICE_PORT, PUBLIC_PORT].flatMap((port) => ['--publish', `${port}`]);
   const up = async () => {
     const output = await covey('up', ...ON_NODES, '--no-failover', ...domains, ...protect, ...publish);
-    expect(output).toContain(`port ${OTHER_PORT} (only ${ELSEWHERE})`);
+    expect(output).toMatch(new RegExp(` ${OTHER_PORT} +port .* only ${ELSEWHERE}`));
   };
   expect(await countLeaksDuring(up)).toBe(0);
   await expect
@@ -126,7 +126,7 @@ it('admits the clients of an address list through every node', async () => {
   await covey('domain', 'protect', APP, OFFICE_HOST, '--from', 'office', '--exception');
   await covey('domain', 'protect', APP, `${OFFICE_PORT}`, '--from', 'office');
   await expectOnlyOffice();
-  expect(await covey('domain', 'list', APP)).toContain(`port ${OFFICE_PORT} (only office)`);
+  expect(await covey('domain', 'list', APP)).toMatch(new RegExp(`^${OFFICE_PORT} +port .* only office`, 'm'));
 });
 
 it("rejects a container on another node, although it connects with that node's address", async () => {

@@ -369,6 +369,10 @@ test('a path whose `~` the shell has expanded selects the mount that is written 
 });
 
 const difference = (id: string) => ({ id, message: `About ${id}.`, fix: 'Fix it.' });
+const ENTRANCES = [
+  { kind: 'site', name: 'shop.example.com', service: 'web', port: 80, clients: 'anyone' },
+  { kind: 'port', name: '8080', service: 'web', port: 80, clients: 'nobody', reach: 'site' },
+];
 const TYPICAL_PLAN: Plan = {
   ...PLAN,
   summary: {
@@ -386,6 +390,7 @@ const TYPICAL_PLAN: Plan = {
       unreplicated: ['/srv/a'],
     },
   },
+  entrances: { after: ENTRANCES, changes: ENTRANCES.map((after) => ({ after })) },
 };
 
 test('the first summary abridges what most apps have in common, and keeps the risks', async () => {
@@ -393,8 +398,9 @@ test('the first summary abridges what most apps have in common, and keeps the ri
   expect(stdout.split('\n\n')[1]).toBe(`app: shop
 services:
   web  shop:1
-sites:
-  https://shop.example.com  web:80 (replaces port 8080)
+entrances:
+  shop.example.com  site  web:80  anyone
+  8080              port  web:80  closed (a domain replaces it)
 data:
   /srv/a  web:/a  NOT PROTECTED, stays on the node
 differences from docker compose:
@@ -408,7 +414,8 @@ failover: automatic, loses the writes since the last replication (every 30 s)
 
 test.each(['--plan', '--verbose'])('the summary is complete with %s', async (flag) => {
   const { stdout } = await run(['up', await createProject(FILES), '--yes', flag], { plan: TYPICAL_PLAN });
-  expect(stdout).toMatch(/the site replaces it.*About log-rotation.*The replica starts the app/s);
+  expect(stdout).toMatch(/a domain replaces it.*About log-rotation.*The replica starts the app/s);
+  expect(stdout).not.toContain('Entrances:');
 });
 
 test('on a terminal, the summary breaks its lines between words', async () => {

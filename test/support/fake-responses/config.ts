@@ -1,5 +1,7 @@
+import type { Entrance } from '../../../src/app/entrances/entrance.ts';
 import type { UpRequest } from '../../../src/generated/covey/v1/UpRequest.ts';
 import { commitOfComposeFile, inspectAppSource } from '../../../src/workflows/compose-source.ts';
+import { entrance } from '../entrance.ts';
 import type { fakeCluster } from '../fake-cluster.ts';
 
 const DAY_MS = 86_400_000;
@@ -17,6 +19,11 @@ const dnsOf = (host: string) =>
   host.startsWith('www.')
     ? { host, state: 'missing', addresses: [] }
     : { host, state: 'cluster', addresses: ['192.0.2.1'] };
+
+const entrancesOf = (hosts: readonly string[]): Entrance[] => [
+  ...hosts.map((name) => entrance({ name })),
+  entrance({ kind: 'port', name: '5432', service: 'db', port: 5432 }),
+];
 
 /** Each `$NAME` in the source is a missing variable until the request provides it. */
 function summaryOf({ source, variables, addDomains = [] }: UpRequest) {
@@ -51,7 +58,10 @@ export function addConfigResponses({ responses, apps }: ReturnType<typeof fakeCl
   const { Plan: plan } = responses;
   responses.Plan = (request) => {
     const reply = Object(plan?.(request));
-    return request.up ? { ...reply, plan: { ...reply.plan, summary: summaryOf(Object(request.up)) } } : reply;
+    if (!request.up) return reply;
+    const up: UpRequest = Object(request.up);
+    const entrances = { after: entrancesOf(up.addDomains ?? []), changes: [] };
+    return { ...reply, plan: { ...reply.plan, summary: summaryOf(up), entrances } };
   };
   responses.InspectSource = inspectAppSource;
   responses.ComposeCommit = (request) => ({ commit: commitOfComposeFile(request).commit });
@@ -65,7 +75,7 @@ export function addConfigResponses({ responses, apps }: ReturnType<typeof fakeCl
       unpublished: [],
       defaultDomain: '',
       variables: hasSettings ? ['DB_PASSWORD', 'LOG_LEVEL'].map((name) => ({ name, file: '.env' })) : [],
-      routes: { sites, ports, dns: hostsOf(app).map(dnsOf) },
+      routes: { sites, ports, dns: hostsOf(app).map(dnsOf), entrances: entrancesOf(hostsOf(app)) },
     };
   };
   responses.SiteCertificates = ({ app }) => ({

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { createTenantView } from '../../../src/access/tenant-view.ts';
+import { redactForTenant } from '../../../src/handlers/access/guard.ts';
+import { condition, entrance } from '../../support/entrance.ts';
 
 const foreignApp = {
   name: 'shop_master.11111',
@@ -20,4 +22,21 @@ test.each([
   const hint = `covey secret set ${foreignApp.repo} key --branch test`;
   expect(redact(hint)).toBe(hint);
   expect(redact(foreignApp.name)).toBe('another app');
+});
+
+test("an app's entrances name only the tenant's own apps, and are otherwise unchanged", () => {
+  const apps = [
+    { ...foreignApp, name: 'blog', project: 'blog', owner: 'agency', containers: { web: 'blog-web-1' } },
+    { ...foreignApp, name: 'web', project: 'web', volumes: ['site', 'password', 'apps'] },
+    { ...foreignApp, name: 'crm', project: 'crm' },
+    foreignApp,
+  ];
+  const site = entrance({ name: 'crm.example.com', conditions: [condition({ method: 'password' })] });
+  const link = (name: string) => entrance({ kind: 'link', name, clients: 'apps' });
+  const replyOf = (names: string[]) => ({
+    routes: { entrances: [site, ...names.map(link)] },
+    plan: { entrances: { changes: names.map((name) => ({ before: link(name) })) } },
+  });
+  const view = createTenantView('agency', { apps, nodes: [] });
+  expect(redactForTenant(replyOf(apps.map(({ name }) => name)), view)).toEqual(replyOf(['blog', '', '', '']));
 });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { domainListText } from '../../../../src/cli/up/domain.ts';
+import { entranceMessageOf } from '../../../../src/app/entrances/messages.ts';
 import { type PrintableSummary, summaryLines } from '../../../../src/cli/up/summary-text.ts';
+import { condition, entrance } from '../../../support/entrance.ts';
 
 const database = { path: './data', mounts: ['db:/var/lib/db'], protection: 'replicated', unprotected: false };
 const summary: PrintableSummary = {
@@ -48,11 +49,16 @@ it('the summary shows that a volume starts empty if its directory has no files',
   expect(summaryLines({ ...summary, paths })).toContain('  ./data  db:/var/lib/db  replicated, starts empty');
 });
 
-it('covey domain list shows stored domains once, and then the sites of the compose file', () => {
-  const domains = ['shop.example.com', 'shop.example.com/api=api:3000'];
-  const urls = ['https://shop.example.com', 'https://shop.example.com/api', 'http://old.example.com'];
-  expect(domainListText({ app: 'shop', domains, urls })).toBe(`URL                           UPSTREAM  FROM
-https://shop.example.com      inferred  settings
-https://shop.example.com/api  api:3000  settings
-http://old.example.com        -         compose file`);
+it('the summary of a plan lists the entrances instead of the sites and ports', () => {
+  const entrances = [
+    entrance({ conditions: [condition({ method: 'sign-in' })] }),
+    entrance({ kind: 'port', name: '2222', port: 22, clients: 'nobody' }),
+  ].map(entranceMessageOf);
+  expect(
+    summaryLines({ ...summary, services: [], paths: [], needs: [], differences: [] }, { entrances }),
+  ).toEqual([
+    'entrances:',
+    '  shop.example.com  site  web:8080  sign-in',
+    '  2222              port  web:22    closed',
+  ]);
 });
