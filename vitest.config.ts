@@ -203,6 +203,7 @@ const LONG = [
   'ui/data',
   'ui/drain',
   'ui/drill',
+  'ui/entrances',
   'ui/failover-test',
   'ui/language',
   'ui/logs',

@@ -1,13 +1,25 @@
+import type { ErrorReason } from '../src/lib/errors.ts';
 import { t } from './i18n.ts';
 
 /** An error returned by the API, or a failure to reach it. */
 export class ApiError extends Error {
   readonly code: string;
   readonly hint: string;
-  constructor({ code, message, hint }: { code: string; message: string; hint: string }) {
+  /** The cause, and the names of the objects that it concerns, as in `CoveyError`. */
+  readonly reason: ErrorReason | undefined;
+  readonly subjects: readonly string[];
+  constructor({
+    code,
+    message,
+    hint,
+    reason,
+    subjects = [],
+  }: Pick<ApiError, 'code' | 'message' | 'hint'> & Partial<ApiError>) {
     super(message);
     this.code = code;
     this.hint = hint;
+    this.reason = reason;
+    this.subjects = subjects;
   }
 }
 

@@ -5,6 +5,7 @@ import { FRENCH_CATALOG } from './french/catalog.ts';
 import { FRENCH_COMMON } from './french/common.ts';
 import { FRENCH_CONFIGURATION } from './french/configuration.ts';
 import { FRENCH_DATA } from './french/data.ts';
+import { FRENCH_ENTRANCES } from './french/entrances.ts';
 import { FRENCH_NODES } from './french/nodes.ts';
 import { FRENCH_OVERVIEW } from './french/overview.ts';
 import { FRENCH_TERMS } from './french/terms.ts';
@@ -21,6 +22,7 @@ export const FRENCH: Readonly<Record<string, string>> = {
   ...FRENCH_COMMON,
   ...FRENCH_CONFIGURATION,
   ...FRENCH_DATA,
+  ...FRENCH_ENTRANCES,
   ...FRENCH_NODES,
   ...FRENCH_OVERVIEW,
   ...FRENCH_TERMS,

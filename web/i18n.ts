@@ -43,6 +43,10 @@ export function t(english: string, ...values: readonly (string | number)[]): str
   return fillPlaceholders(translate(english), values).join('');
 }
 
+/** Like `t`, for a text that is defined in `src`. The test of the translations lists these texts. */
+export const translateImported = (english: string, ...values: readonly string[]): string =>
+  fillPlaceholders(translate(english), values).join('');
+
 /** Like `t`, but the values may be elements, such as links. */
 export function rich<Values extends readonly unknown[]>(
   english: string,

@@ -159,6 +159,18 @@ function useLive<T>(read: () => T, key = ''): T {
   return value;
 }
 
+/** Resolves with an operation of this web UI once it has finished. */
+export function waitForOperation(id: string): Promise<UiOperation> {
+  const { promise, resolve } = Promise.withResolvers<UiOperation>();
+  const check = () => {
+    const operation = operations.find((each) => each.id === id);
+    if (operation?.ended !== undefined) resolve(operation);
+  };
+  listeners.add(check);
+  check();
+  return promise.finally(() => listeners.delete(check));
+}
+
 /** Returns the operations that were started from this web UI, even while no page was open. */
 export const useOperations = (): readonly UiOperation[] => useLive(() => operations);
 

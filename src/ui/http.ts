@@ -43,6 +43,6 @@ export function writeJsonLine(response: ServerResponse, message: object, keepsEs
 }
 
 export function writeErrorLine(response: ServerResponse, thrown: unknown): void {
-  const { code, message, hint = '' } = asCoveyError(thrown);
-  writeJsonLine(response, { error: { code, message, hint } });
+  const { code, message, hint = '', reason, subjects } = asCoveyError(thrown);
+  writeJsonLine(response, { error: { code, message, hint, reason, subjects } });
 }

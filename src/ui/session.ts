@@ -70,7 +70,6 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
     await assertPeerSupported({ connection: await peers.connection(), signal });
     return calls.call<PlanReply>('Plan', { up: await withUploadedSource(peers, request, signal) }, signal);
   }
-  /** Plans an operation that the peer's `Plan` call does not support. */
   async function dryRun(method: string, request: unknown, signal: AbortSignal) {
     const messages = await Array.fromAsync(stream(method, { ...Object(request), planOnly: true }, signal));
     const warnings = messages.flatMap((progress) => readProgressWarning(progress) ?? []);
@@ -78,15 +77,15 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
   }
   return {
     call: async function* (method, request, signal) {
+      const dryRunMethod = method === 'Plan' && DRY_RUN_METHODS.find((name) => name.toLowerCase() in request);
       // Drains and drills are composed of other operations, so no peer can plan them.
       if (method === 'Plan' && 'drain' in request)
         yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'drill' in request)
         yield { plan: (await planDrillOperation(calls, Object(request.drill), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'up' in request) yield await planUp(Object(request.up), signal);
-      else if (method === 'Plan' && 'rename' in request) yield await dryRun('Rename', request.rename, signal);
-      else if (method === 'Plan' && 'changesource' in request)
-        yield await dryRun('ChangeSource', request.changesource, signal);
+      else if (dryRunMethod)
+        yield await dryRun(dryRunMethod, Object(request)[dryRunMethod.toLowerCase()], signal);
       else if (method === 'InspectSource') yield (await loadComposeSource()).inspectAppSource(request);
       else if (method === 'ComposeCommit')
         yield { commit: (await loadComposeSource()).commitOfComposeFile(request).commit };
@@ -128,6 +127,9 @@ const CALLS = [
   ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges', 'DeleteSnapshots'],
   ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification', 'ScheduleFailoverTest'],
 ];
+
+/** The operations that the peer's `Plan` call does not support, and that are planned with `planOnly`. */
+const DRY_RUN_METHODS = ['Rename', 'ChangeSource', 'RestoreInto', 'Protect'];
 
 /** A plan fetches the repository, which may be large. The backup store is remote, and may be slow. */
 const SLOW_CALL_MINUTES: Record<string, number> = {

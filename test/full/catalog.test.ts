@@ -139,7 +139,7 @@ it('installs a template from the gallery with only a domain, which is private un
   await ui.click('Create a password');
   await ui.waitForText('Password (shown only now)');
   const sitePassword = (await ui.textsOf('dialog .command code')).find((text) => /^\w{32}$/.test(text));
-  await ui.submit('Protect');
+  await ui.submit('Save');
   // The app reads the Authorization header too, so the session has to be in the cookie.
   const ca = await rootCertificate(GATEWAY);
   const me = (headers: Record<string, string>) =>
@@ -154,7 +154,7 @@ it('installs a template from the gallery with only a domain, which is private un
     401, 200,
   ]);
   await ui.click('Open to everyone');
-  await ui.submit('Remove the protection');
+  await ui.submit('Remove the rule');
   await expectLogin();
   expect(await covey('exec', APP, 'web', '--', 'cat', '/etc/login.txt')).toBe(`operator:${password}`);
   expect(ui.errors).toEqual([]);

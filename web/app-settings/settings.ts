@@ -10,9 +10,8 @@ export const REDEPLOY_NOTE = t(
   'covey deploys the running commit with this change, and undoes it if the app fails to start.',
 );
 
-/** @param withRoutes also fetches the targets of the sites and their DNS state */
-export const useAppSettings = ({ name: app }: App, withRoutes = false): Fetched<SettingsReply> =>
-  useFetched((signal) => callApi('Settings', { app, withRoutes }, signal), app);
+export const useAppSettings = ({ name: app }: App): Fetched<SettingsReply> =>
+  useFetched((signal) => callApi('Settings', { app }, signal), app);
 
 /** Returns a function that opens the live steps of an app's operation. */
 export const showStepsOf =

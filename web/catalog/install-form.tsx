@@ -5,17 +5,19 @@ import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Su
 import type { TemplateReply__Output as TemplateReply } from '../../src/generated/covey/v1/TemplateReply.ts';
 import { unlessInvalid } from '../../src/lib/errors.ts';
 import { hasSeveralHosts } from '../../src/lib/site-hosts.ts';
+import { EVERY_SITE } from '../../src/render/protection.ts';
 import { type ApiError, callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { DnsBadge } from '../domains/dns.tsx';
-import { describePortReach, portLabelOf } from '../domains/port-text.ts';
-import { ALL_SITES } from '../domains/protection.tsx';
 import { operationLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { appNameError, vacantAppName } from '../new-app/app-name.ts';
 import { optionalFlag } from '../new-app/command.ts';
 import { useDraft } from '../new-app/use-draft.ts';
-import { type OperationCall, startOperation, usePlan } from '../operations/operation-dialog.tsx';
+import { EntranceList } from '../operations/entrances.tsx';
+import { OpenChoices, useOpenChoices } from '../operations/open-choices.tsx';
+import type { OperationCall } from '../operations/operation-call.ts';
+import { startOperation, usePlan } from '../operations/operation-dialog.tsx';
 import { Warnings, warningsIn } from '../operations/warnings.tsx';
 import { useFetchedOnce } from '../state.ts';
 import { Alert, ErrorAlert } from '../ui/alert.tsx';
@@ -134,10 +136,12 @@ function FixedPasswords({
 }
 
 /**
- * Shows the plan of the installation, and starts it. The plan has no protection, so it also rejects a
- * proxy label without which the app must not be opened later.
+ * Shows the plan of the installation, and starts it. The first plan has no protection, so it also rejects
+ * a proxy label without which the app must not be opened later. A second one has the protected entrances.
  */
-function Review({ app, call }: { app: string; call: InstallCall }) {
+function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
+  const opening = useOpenChoices(formCall);
+  const { call } = opening;
   const { plan: reply, error: planError, requestPlan } = usePlan(call);
   const [error, setError] = useState<ApiError>();
   const { isBusy, runExclusive } = useBusy();
@@ -148,7 +152,13 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
     ? [...summary.sites.map(({ url }) => url), ...summary.dns.map(({ host }) => host)]
     : [];
   const hasSites = addresses.length > 0;
-  const protect = hasSites && isProtectionChosen ? [ALL_SITES] : [];
+  const protect = hasSites && isProtectionChosen ? [EVERY_SITE] : [];
+  const isProtected = protect.length > 0;
+  const second = usePlan(
+    hasSites ? { ...call, request: { ...call.request, protect: [EVERY_SITE] } } : undefined,
+  );
+  const shown = isProtected ? second.plan : reply;
+  const failed = planError ?? (isProtected ? second.error : undefined);
   const install = async () => {
     // The peer chooses the nodes for each request, but the user has seen these.
     const id = await startOperation('Up', {
@@ -162,6 +172,8 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
   return (
     <Card title={t('Detected by covey')}>
       {summary ? <SummaryFacts summary={summary} /> : !planError && <Loading />}
+      {summary && !shown && !failed && <Loading />}
+      <EntranceList entrances={shown?.plan?.entrances?.after ?? []} />
       <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply?.plan)]} />
       {hasSites && (
         <div class="stack tight">
@@ -185,14 +197,18 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
           )}
         </div>
       )}
-      <ErrorAlert error={planError ?? error} />
+      <ErrorAlert error={failed ?? error} />
+      <OpenChoices choices={opening} error={failed} />
       <div class="row new-app-buttons">
         <Command command={[...call.command, ...protect.flatMap((site) => ['--protect', site])]} />
-        {planError && <Button onClick={requestPlan}>{t('Analyze again')}</Button>}
+        {failed && (
+          <Button onClick={planError ? requestPlan : second.requestPlan}>{t('Analyze again')}</Button>
+        )}
         <Button
           variant="primary"
           icon={Rocket}
-          isDisabled={!summary}
+          // A plan locks the app's name.
+          isDisabled={!shown || (hasSites && !second.plan && !second.error) || second.isLoading}
           isBusy={isBusy}
           onClick={() => runExclusive(install).catch(setError)}
         >
@@ -203,11 +219,7 @@ function Review({ app, call }: { app: string; call: InstallCall }) {
   );
 }
 
-function SummaryFacts({
-  summary: { services, sites, ports, paths, dns, master, slave },
-}: {
-  summary: Summary;
-}) {
+function SummaryFacts({ summary: { services, paths, dns, master, slave } }: { summary: Summary }) {
   const lines = (texts: readonly string[]) =>
     texts.length > 0 &&
     texts.map((text) => (
@@ -221,8 +233,6 @@ function SummaryFacts({
       <Facts
         facts={[
           [t('Services'), lines(services.map(({ name, image }) => `${name} ${image}`))],
-          [t('Domains'), lines(sites.map(({ url }) => url))],
-          [t('Ports'), lines(ports.map((port) => `${portLabelOf(port)} · ${describePortReach(port)}`))],
           [t('Data'), lines(replicated.flatMap(({ mounts }) => mounts))],
           [t('Node'), master],
           [t('Replica'), slave || t('None')],

@@ -1,9 +1,11 @@
 import { KeyRound, LockOpen } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import { hasSeveralHosts } from '../../src/lib/site-hosts.ts';
+import { EVERY_SITE } from '../../src/render/protection.ts';
 import { useDialogSlot } from '../app-settings/dialog-slot.tsx';
 import { useUi } from '../context.ts';
-import { ALL_SITES, ProtectDialog, UnprotectDialog } from '../domains/protection.tsx';
+import { UnprotectDialog } from '../domains/protection.tsx';
+import { ProtectDialog } from '../domains/rule-dialog.tsx';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';
@@ -33,7 +35,7 @@ export function InstalledTemplate({ app }: { app: string }) {
 function SetupProtection({ app }: { app: App }) {
   const { canAct } = useUi();
   const [dialog, open] = useDialogSlot();
-  const rule = app.protections.find(({ site }) => site === ALL_SITES);
+  const rule = app.protections.find(({ site }) => site === EVERY_SITE);
   return (
     <>
       {rule && (
@@ -62,17 +64,17 @@ function SetupProtection({ app }: { app: App }) {
               <div class="row">
                 <Button
                   icon={KeyRound}
-                  onClick={() => open(ProtectDialog, { app, site: '', method: '--password' })}
+                  onClick={() => open(ProtectDialog, { app, site: '', login: 'generated' })}
                 >
                   {t('Create a password')}
                 </Button>
-                <Button icon={LockOpen} onClick={() => open(UnprotectDialog, { app, site: ALL_SITES })}>
+                <Button icon={LockOpen} onClick={() => open(UnprotectDialog, { app, rule })}>
                   {t('Open to everyone')}
                 </Button>
               </div>
             )}
             <Command
-              command={['domain', 'unprotect', app.name, ...(app.protections.length > 1 ? [ALL_SITES] : [])]}
+              command={['domain', 'unprotect', app.name, ...(app.protections.length > 1 ? [EVERY_SITE] : [])]}
             />
           </div>
         </Alert>

@@ -5,7 +5,7 @@ import { t } from '../i18n.ts';
 import { OperationDialog } from '../operations/operation-dialog.tsx';
 import { TextField } from '../ui/fields.tsx';
 import type { DomainRow } from './addresses.ts';
-import { domainArgument } from './addresses.ts';
+import { domainArgument, upstreamOf } from './addresses.ts';
 import { DomainFields } from './domain-fields.tsx';
 
 /** Adds a domain, or changes the target of the domain in `row`. */
@@ -31,7 +31,7 @@ export function DomainDialog({ app, row, onClose }: AppDialogProps & { row?: Dom
       {row ? (
         <TextField
           label={t('Service and port')}
-          example={row.upstream}
+          example={upstreamOf(row.entrance)}
           value={value.upstream}
           onChange={(text) => setValue({ ...value, upstream: text.trim() })}
         />

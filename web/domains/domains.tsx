@@ -14,16 +14,16 @@ import { Section } from '../ui/layout.tsx';
 import { Menu } from '../ui/menu.tsx';
 import { Empty } from '../ui/states.tsx';
 import { Table } from '../ui/table.tsx';
-import { describeAccess, rulesOfSite } from './access.ts';
 import type { DomainRow } from './addresses.ts';
 import { domainRowsOf } from './addresses.ts';
 import { CertificateProblem, CertificateState } from './certificates.tsx';
 import { DomainCheckDialog } from './check-dialog.tsx';
 import { DnsAdvice, DnsBadge } from './dns.tsx';
 import { DomainDialog, RemoveDomainDialog } from './domain-dialogs.tsx';
-import { ProtectDialog } from './protection.tsx';
+import { describeAdmitted, describeUpstream, entranceKeyOf } from './entrance-text.ts';
+import { ProtectDialog } from './rule-dialog.tsx';
 
-export function DomainsSection({ app, settings }: { app: App; settings: SettingsReply | undefined }) {
+export function DomainsSection({ app, settings }: { app: App; settings: SettingsReply }) {
   const { canAct } = useUi();
   const [dialog, open] = useDialogSlot();
   const { data, error } = useFetched(
@@ -31,22 +31,13 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
     app.name,
   );
   const certificates = data?.certificates ?? [];
-  const certificateOf = (row: DomainRow) => (
-    <CertificateState certificate={certificates.find(({ host }) => host === row.host)} />
-  );
-  const accessOf = ({ site, host }: DomainRow) => {
-    const { rule, narrower } = rulesOfSite(app.protections, site);
-    return (
-      <div>
-        {describeAccess(rule)}
-        {narrower.map((each) => (
-          <small key={each.site}>
-            {t('{}: {}', each.site.replace(`${host}/`, '/'), describeAccess(each))}
-          </small>
-        ))}
-      </div>
+  // A path has the DNS record and the certificate of its site.
+  const certificateOf = ({ entrance, host }: DomainRow) =>
+    entrance.kind === 'site' && (
+      <CertificateState certificate={certificates.find((each) => each.host === host)} />
     );
-  };
+  const dnsOf = ({ entrance, dns }: DomainRow) => entrance.kind === 'site' && <DnsBadge dns={dns} />;
+  const accessOf = ({ entrance }: DomainRow) => <div>{describeAdmitted(entrance)}</div>;
   const actionsOf = (row: DomainRow) => (
     <Menu
       isSmall
@@ -55,7 +46,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
         {
           title: t('Check the domain'),
           icon: Stethoscope,
-          onSelect: () => open(DomainCheckDialog, { site: row.site }),
+          onSelect: () => open(DomainCheckDialog, { site: row.entrance.name }),
         },
         canAct &&
           row.isStored && {
@@ -66,7 +57,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
         canAct && {
           title: t('Protect'),
           icon: Lock,
-          onSelect: () => open(ProtectDialog, { app, site: row.site }),
+          onSelect: () => open(ProtectDialog, { app, site: row.entrance.name }),
         },
         canAct &&
           row.isStored && {
@@ -83,7 +74,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
       title={t('Domains')}
       actions={
         canAct &&
-        settings?.hasSettings && (
+        settings.hasSettings && (
           <Button icon={Plus} onClick={() => open(DomainDialog, { app })}>
             {t('Add a domain')}
           </Button>
@@ -93,19 +84,20 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
       <Table<DomainRow>
         label={t('Domains')}
         rows={domainRowsOf(app.urls, settings)}
-        keyOf={({ address }) => address}
+        keyOf={({ entrance }) => entranceKeyOf(entrance)}
         columns={[
           {
             title: t('Address'),
             cell: (row) => (
               <AddressCell row={row}>
+                {dnsOf(row)}
                 {certificateOf(row)}
                 {accessOf(row)}
               </AddressCell>
             ),
           },
           { title: t('Open to'), from: 'medium', cell: accessOf },
-          { title: t('DNS'), from: 'medium', cell: ({ dns }) => <DnsBadge dns={dns} /> },
+          { title: t('DNS'), from: 'medium', cell: dnsOf },
           { title: t('Certificate'), from: 'medium', cell: certificateOf },
           { title: t('Actions'), kind: 'actions', cell: actionsOf },
         ]}
@@ -117,7 +109,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
           />
         }
       />
-      <DnsAdvice states={settings?.routes?.dns ?? []} />
+      <DnsAdvice states={settings.routes?.dns ?? []} />
       {certificates.map((each) => each.problem && <CertificateProblem key={each.host} certificate={each} />)}
       <ErrorAlert error={error} isNested />
       {dialog}
@@ -125,7 +117,7 @@ export function DomainsSection({ app, settings }: { app: App; settings: Settings
   );
 }
 
-/** @param children the state of the certificate and the access, for a table that is too narrow for their columns */
+/** @param children the DNS state, the certificate and the access, for a table that is too narrow for their columns */
 const AddressCell = ({ row, children }: { row: DomainRow; children: ComponentChildren }) => (
   <>
     {row.address.includes('*') ? (
@@ -136,13 +128,13 @@ const AddressCell = ({ row, children }: { row: DomainRow; children: ComponentChi
       </a>
     )}
     <small>
-      {[row.upstream && `→ ${row.upstream}`, !row.isStored && t('from the compose file')]
+      {[
+        describeUpstream(row.entrance),
+        row.entrance.kind === 'site' && !row.isStored && t('from the compose file'),
+      ]
         .filter(Boolean)
         .join(' · ')}
     </small>
-    <div class="row domain-states">
-      <DnsBadge dns={row.dns} />
-      {children}
-    </div>
+    <div class="row domain-states">{children}</div>
   </>
 );

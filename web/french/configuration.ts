@@ -49,26 +49,10 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
   'covey serves each domain on every node, and obtains its certificate.':
     'covey sert chaque domaine sur tous les nœuds et obtient son certificat.',
   'from the compose file': 'défini dans le fichier compose',
-  'Open on every node': 'Ouvert sur tous les nœuds',
-  'Open on the master only': 'Ouvert sur le maître uniquement',
-  'Private: open on the loopback address of the master': 'Privé : ouvert sur l’adresse de bouclage du maître',
-  'Not opened: the domain replaces it': 'Non ouvert : le domaine le remplace',
-  Closed: 'Fermé',
-  'Published ports': 'Ports publiés',
-  'Show all ports': 'Afficher tous les ports',
-  'The app publishes no ports.': 'L’application ne publie aucun port.',
-  'The nodes forward no TCP port to this app.':
-    'Les nœuds ne redirigent aucun port TCP vers cette application.',
-  'Ports that Docker publishes directly, such as UDP ports, are not listed.':
-    'Les ports publiés directement par Docker, comme les ports UDP, ne sont pas affichés.',
   'Open port {}': 'Ouvrir le port {}',
   'Close port {}': 'Fermer le port {}',
-  'Remove the protection': 'Retirer la protection',
   'Anyone can then open the site, unless another rule covers it.':
     'Tout le monde pourra ouvrir le site, sauf si une autre règle le couvre.',
-  Everyone: 'Tout le monde',
-  'Only {}': 'Seulement {}',
-  '{}, or {}': '{}, ou {}',
   '{}: {}': '{} : {}',
   'Open to': 'Ouvert à',
   Addresses: 'Adresses',
@@ -76,7 +60,6 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
     'Une des adresses ci-dessous. Tous les autres clients sont refusés.',
   'IP addresses, networks or names of address lists, separated by commas.':
     'Adresses IP, réseaux ou noms de listes d’adresses, séparés par des virgules.',
-  'Optional. These clients need no login.': 'Facultatif. Ces clients n’ont pas à se connecter.',
   'Protect port {}': 'Protéger le port {}',
   'Every node rejects all other clients. Connections that are already open are not closed.':
     'Chaque nœud refuse tous les autres clients. Les connexions déjà ouvertes ne sont pas fermées.',
@@ -90,19 +73,13 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
     'Adresses IP et réseaux, séparés par des virgules ou des sauts de ligne.',
   'A protected site or port can admit the clients of a list by its name.':
     'Un site ou un port protégé peut admettre les clients d’une liste par son nom.',
-  'Site protection': 'Protection des sites',
   'Protect a site': 'Protéger un site',
-  'Anyone can open the sites of this app.': 'Tout le monde peut ouvrir les sites de cette application.',
-  'covey sign-in': 'Connexion covey',
-  'Remove the protection of {}': 'Retirer la protection de {}',
   'A covey sign-in, as a user who may read the app':
     'Une connexion covey, avec un accès en lecture à l’application',
   'A generated password': 'Un mot de passe généré',
   'A password that you choose': 'Un mot de passe de votre choix',
   'The protection covers sites, but not published ports. No container is restarted.':
     'La protection couvre les sites, mais pas les ports publiés. Aucun conteneur n’est redémarré.',
-  'A host with an optional path, such as shop.example.com/admin.':
-    'Un hôte avec un chemin facultatif, par exemple shop.example.com/admin.',
   'Clients need': 'L’accès nécessite',
   'User name': 'Nom d’utilisateur',
   'The password is the covey token of the user.': 'Le mot de passe est le jeton covey de l’utilisateur.',

@@ -1,11 +1,13 @@
 import type { IconNode } from 'lucide';
-import { Boxes, Braces, Database, Server } from 'lucide';
+import { Boxes, Braces, Database, DoorOpen, Server } from 'lucide';
 import type { ComponentChildren } from 'preact';
+import type { Entrance__Output as Entrance } from '../../src/generated/covey/v1/Entrance.ts';
 import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Summary.ts';
 import type { SummaryPort__Output as SummaryPort } from '../../src/generated/covey/v1/SummaryPort.ts';
-import { describePortReach, isClosablePort, portLabelOf } from '../domains/port-text.ts';
+import { upstreamOf } from '../domains/addresses.ts';
 import { formatCount } from '../format.ts';
 import { t } from '../i18n.ts';
+import { EntranceList } from '../operations/entrances.tsx';
 import { Collapsible } from '../ui/collapsible.tsx';
 import { Checkbox, Segmented, TextField } from '../ui/fields.tsx';
 import { Icon } from '../ui/icon.tsx';
@@ -20,18 +22,24 @@ import { DataFields } from './data-fields.tsx';
 import type { DraftProps } from './draft.ts';
 import { PlacementFields } from './placement-fields.tsx';
 
-/** The services, variables, data and nodes of a new app. The fields stay usable without a summary. */
+/** The services, entrances, variables, data and nodes of a new app. The fields stay usable without a summary. */
 export function Detected({
   summary,
+  entrances,
   isPending,
   ...form
-}: DraftProps & { summary: Summary | undefined; isPending: boolean }) {
+}: DraftProps & { summary: Summary | undefined; entrances: readonly Entrance[]; isPending: boolean }) {
   if (!summary && isPending && form.draft.env === '') return <Loading />;
   return (
     <>
       {summary && (
         <Group icon={Boxes} title={t('Services')}>
           <Services {...form} summary={summary} />
+        </Group>
+      )}
+      {entrances.length > 0 && (
+        <Group icon={DoorOpen} title={t('Entrances')}>
+          <EntranceList entrances={entrances} />
         </Group>
       )}
       <Group icon={Braces} title={t('Variables')}>
@@ -95,21 +103,24 @@ const Services = ({
   </>
 );
 
-function PortChoice({ draft: { unpublish }, set, port }: DraftProps & { port: SummaryPort }) {
+const portLabelOf = ({ published, protocol, service, target }: SummaryPort): string =>
+  `${published}/${protocol} → ${upstreamOf({ service, port: target })}`;
+
+/** Opens or closes a port that has one fixed number. The list of entrances shows the result. */
+function PortChoice({ draft: { publish, unpublish }, set, port }: DraftProps & { port: SummaryPort }) {
   const number = Number(port.published);
-  const label = `${portLabelOf(port)} · ${describePortReach(port)}`;
-  const isClosed = unpublish.includes(number);
-  if (!isClosed && !isClosablePort(port))
-    return (
-      <p>
-        <small>{label}</small>
-      </p>
-    );
-  const toggle = () =>
-    set({ unpublish: isClosed ? unpublish.filter((each) => each !== number) : [...unpublish, number] });
+  if (!(number > 0) || port.reach === 'site') return null;
+  const isOpen = publish.includes(number) || (port.reach !== 'closed' && !unpublish.includes(number));
+  const choose = (isOn: boolean) => {
+    const listedIf = (ports: readonly number[], isListed: boolean) => [
+      ...ports.filter((each) => each !== number),
+      ...(isListed ? [number] : []),
+    ];
+    set({ publish: listedIf(publish, isOn), unpublish: listedIf(unpublish, !isOn) });
+  };
   return (
     <small>
-      <Checkbox label={label} value={!isClosed} onChange={toggle} />
+      <Checkbox label={t('Open port {}', portLabelOf(port))} value={isOpen} onChange={choose} />
     </small>
   );
 }

@@ -2,7 +2,7 @@ import { isOwnSecretName } from '../../src/lib/input-rules.ts';
 import type { SourceDefaults } from '../../src/workflows/compose-source.ts';
 import { domainArgument } from '../domains/addresses.ts';
 import { labelOptions, NO_LABEL_CHOICES } from '../domains/label-options.ts';
-import type { OperationCall } from '../operations/operation-dialog.tsx';
+import type { OperationCall } from '../operations/operation-call.ts';
 import { parseDotenv } from '../variables/dotenv.ts';
 import type { VariableEdit } from '../variables/edits.ts';
 import { mergeEdits, variableChangesOf } from '../variables/edits.ts';
@@ -31,6 +31,8 @@ export const EMPTY_DRAFT = {
   paths: {} as Readonly<Record<string, PathUse>>,
   /** The published ports that stay closed. */
   unpublish: [] as readonly number[],
+  /** The ports that covey would close, and that the user has opened. */
+  publish: [] as readonly number[],
   master: '',
   slave: '',
   failover: true,
@@ -50,6 +52,8 @@ export interface DraftProps {
 /** Returns the changes for a new compose file. Answers about its removed parts are dropped. */
 export const composeChanges = ({ variables, paths }: AppDraft, compose: string): Partial<AppDraft> => ({
   compose,
+  // The same number may now lead to another service.
+  publish: [],
   variables: variables.filter(({ name }) => compose.split(/\W+/).includes(name)),
   paths: Object.fromEntries(Object.entries(paths).filter(([path]) => compose.includes(`${path}:`))),
 });
@@ -83,6 +87,7 @@ export function newAppCall(
       app: defaults.name,
       createOnly: true,
       unpublish: draft.unpublish,
+      publish: draft.publish,
       addDomains: domain ? [domain] : [],
       variables: variableChangesOf(variables),
       ...Object.assign({}, ...parts.map(({ fields }) => fields)),
@@ -92,6 +97,7 @@ export function newAppCall(
       ...parts.flatMap(({ flags }) => flags),
       ...['--name', defaults.name, ...optionalFlag('--domain', domain)],
       ...draft.unpublish.flatMap((port) => ['--unpublish', `${port}`]),
+      ...draft.publish.flatMap((port) => ['--publish', `${port}`]),
       ...variables.flatMap(({ name, action }) => [action === 'generate' ? '--generate' : '--env', name]),
     ],
   };

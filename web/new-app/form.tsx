@@ -2,6 +2,7 @@ import { ScanSearch } from 'lucide';
 import { useLayoutEffect } from 'preact/hooks';
 import { useUi } from '../context.ts';
 import { t } from '../i18n.ts';
+import { OpenChoices } from '../operations/open-choices.tsx';
 import { ErrorAlert } from '../ui/alert.tsx';
 import { Badge } from '../ui/badge.tsx';
 import { Button } from '../ui/button.tsx';
@@ -53,7 +54,13 @@ export function NewAppForm({ kind }: { kind: SourceKind }) {
         >
           <AddressFields {...form} analysis={analysis} />
           <ErrorAlert error={analysis.error} />
-          <Detected {...form} summary={analysis.summary} isPending={analysis.isPending} />
+          <OpenChoices choices={analysis.opening} error={analysis.error} />
+          <Detected
+            {...form}
+            summary={analysis.summary}
+            entrances={analysis.entrances}
+            isPending={analysis.isPending}
+          />
           <DeployFooter kind={kind} analysis={analysis} onStarted={() => set({ deployed: analysis.name })} />
         </Card>
       ) : (
@@ -85,7 +92,7 @@ function GitSource({ draft, set, onAnalyze }: DraftProps & { onAnalyze: () => vo
             : t('For a private repository, use its SSH URL and grant the git key of the cluster read access.')
         }
         value={draft.repo}
-        onChange={(repo) => set({ repo: repo.trim(), variables: [], paths: {} })}
+        onChange={(repo) => set({ repo: repo.trim(), variables: [], paths: {}, publish: [] })}
       />
       <div class="grid">
         <TextField

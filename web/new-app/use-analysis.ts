@@ -2,6 +2,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { SourceDefaults } from '../../src/workflows/compose-source.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
+import { useOpenChoices } from '../operations/open-choices.tsx';
 import { usePlan } from '../operations/operation-dialog.tsx';
 import { useFetchedOnce } from '../state.ts';
 import { mergeEdits } from '../variables/edits.ts';
@@ -38,8 +39,10 @@ export function useAnalysis(kind: SourceKind, { draft, set }: DraftProps) {
   const suggested = useLastDefined(source.data)?.name ?? '';
   const name = draft.name ?? vacantAppName(suggested, cluster.apps);
   const nameError = appNameError(name, cluster.apps);
-  const call =
-    source.data && name && !nameError ? newAppCall(kind, draft, { ...source.data, name }) : undefined;
+  const opening = useOpenChoices(
+    source.data && name && !nameError ? newAppCall(kind, draft, { ...source.data, name }) : undefined,
+  );
+  const { call } = opening;
 
   // The nodes must not contact a half-typed URL, and each uploaded name uses up a tenant's quota.
   const usesQuota = kind === 'compose' && (me?.limits?.apps ?? 0) > 0;
@@ -61,6 +64,7 @@ export function useAnalysis(kind: SourceKind, { draft, set }: DraftProps) {
     name,
     nameError,
     call,
+    opening,
     usesQuota,
     isConfirmed,
     hasSource: source.isUsable,
@@ -68,6 +72,7 @@ export function useAnalysis(kind: SourceKind, { draft, set }: DraftProps) {
     plan,
     /** The summary to display. It may be for an earlier state of the form. */
     summary: (isConfirmed && !source.error && lastPlan?.plan?.summary) || undefined,
+    entrances: (isConfirmed && !source.error && lastPlan?.plan?.entrances?.after) || [],
     error: source.error ?? error,
     isPending: isConfirmed && (source.isLoading || Boolean(planned && !plan && !error)),
     analyze: () => {

@@ -1,37 +1,31 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PlanReply__Output as PlanReply } from '../../src/generated/covey/v1/PlanReply.ts';
 import type { SummaryLabel__Output as SummaryLabel } from '../../src/generated/covey/v1/SummaryLabel.ts';
-import { type ApiError, callApi } from '../api.ts';
+import { ApiError, callApi } from '../api.ts';
 import { LabelChoiceFields } from '../domains/label-choices.tsx';
 import { type LabelChoices, labelOptions, NO_LABEL_CHOICES } from '../domains/label-options.ts';
 import { formatCount, formatSize, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
+import { waitForOperation } from '../state.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
-import type { CliCommand } from '../ui/code.tsx';
 import { FormDialog, type FormDialogProps } from '../ui/dialog.tsx';
 import { Checkbox } from '../ui/fields.tsx';
 import { useBusy } from '../ui/use-busy.ts';
+import { EntranceChanges } from './entrances.tsx';
+import { OpenChoices, useOpenChoices } from './open-choices.tsx';
+import type { OperationCall } from './operation-call.ts';
 import { ServiceChanges } from './service-changes.tsx';
 import { Warnings, warningsIn } from './warnings.tsx';
-
-/** An API call, and the equivalent CLI command. */
-export interface OperationCall {
-  method: string;
-  request: Record<string, unknown>;
-  command: CliCommand;
-  /** True for an `Up` whose command has `--protect` and `--ignore-label`. */
-  hasLabelFlags?: boolean;
-}
 
 /** The operations that the `Plan` call supports. */
 const PLANNED_METHODS = [
   ...['Deploy', 'Up', 'Destroy', 'Snapshot', 'Restore', 'Migrate', 'Rollback'],
   ...['Stop', 'Start', 'Restart', 'Drain', 'Drill'],
-  ...['Rename', 'ChangeSource'],
+  ...['Rename', 'ChangeSource', 'RestoreInto', 'Protect'],
 ];
 
 /** These are planned only on request, so that the nodes do not act on a half-typed name or URL. */
-const MANUALLY_PLANNED_METHODS = ['Rename', 'ChangeSource'];
+const MANUALLY_PLANNED_METHODS = ['Rename', 'ChangeSource', 'RestoreInto'];
 
 /** The field with which each operation accepts that the app continues without its unprotected writes. */
 const WRITES_CONSENT_FIELDS: Record<string, string> = {
@@ -55,15 +49,18 @@ interface Props extends Omit<FormDialogProps, 'command' | 'onSubmit'> {
   /** Undefined while the form is incomplete. */
   call: OperationCall | undefined;
   onStarted?: (id: string) => void;
+  /** Closes the dialog only after the operation has succeeded, so that an error leaves the form as it is. */
+  awaitsResult?: boolean;
 }
 
 /** A dialog that shows the plan of an operation, and starts the operation on confirmation. */
-export function OperationDialog({ call: formCall, onStarted, children, ...dialog }: Props) {
+export function OperationDialog({ call: formCall, onStarted, awaitsResult, children, ...dialog }: Props) {
   // A choice applies only to the domain or the file for which the user has made it.
   const form = JSON.stringify(formCall?.request);
   const [chosen, setChosen] = useState({ form, labels: NO_LABEL_CHOICES });
   const labels = chosen.form === form ? chosen.labels : NO_LABEL_CHOICES;
-  const call = formCall && withLabelChoices(formCall, labels);
+  const opening = useOpenChoices(formCall && withLabelChoices(formCall, labels));
+  const { call } = opening;
   const isPlanned = call !== undefined && PLANNED_METHODS.includes(call.method);
   const { plan, error, undecided, isLoading, requestPlan } = usePlan(isPlanned ? call : undefined);
   const needsPlan = isPlanned && !plan;
@@ -80,6 +77,7 @@ export function OperationDialog({ call: formCall, onStarted, children, ...dialog
     const from = call.method === 'Rollback' ? { from: plan?.plan?.from } : {};
     const consent = { ...(loss && { [consentField]: true }), ...(conversion && { convertDatabases: true }) };
     const id = await startOperation(call.method, { ...call.request, ...from, ...consent });
+    if (awaitsResult) await assertSucceeds(id);
     return onStarted?.(id);
   };
   return (
@@ -116,8 +114,17 @@ export function OperationDialog({ call: formCall, onStarted, children, ...dialog
         />
       )}
       {undecided.length === 0 && <ErrorAlert error={error} />}
+      <OpenChoices choices={opening} error={error} />
     </FormDialog>
   );
+}
+
+/** Waits for an operation. Its error is thrown, and no longer shown as a toast. */
+async function assertSucceeds(id: string): Promise<void> {
+  const { error } = await waitForOperation(id);
+  if (!error) return;
+  await callApi('forget', { id });
+  throw new ApiError(error);
 }
 
 function withLabelChoices(call: OperationCall, choices: LabelChoices): OperationCall {
@@ -176,7 +183,7 @@ export function usePlan(call: OperationCall | undefined) {
   return { plan, error, undecided: result.undecided ?? [], isLoading, requestPlan };
 }
 
-/** Shows the estimates, changed services, warnings and steps of a plan. */
+/** Shows the estimates, changed services and entrances, warnings and steps of a plan. */
 function PlanSummary({ reply, isOpen }: { reply: PlanReply; isOpen: boolean }) {
   const steps = reply.plan?.steps ?? [];
   const { bytes = -1, holdMs = -1 } = reply.plan?.expected ?? {};
@@ -199,6 +206,7 @@ function PlanSummary({ reply, isOpen }: { reply: PlanReply; isOpen: boolean }) {
         services={reply.plan?.services ?? []}
         restoresData={Boolean(reply.plan?.restoresData)}
       />
+      <EntranceChanges changes={reply.plan?.entrances?.changes ?? []} />
       <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply.plan)]} />
       <details open={isOpen}>
         <summary>{formatCount(steps.length, 'step')}</summary>

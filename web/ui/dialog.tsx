@@ -86,6 +86,11 @@ export function FormDialog(props: FormDialogProps) {
   const [typed, setTyped] = useState('');
   const [error, setError] = useState<ApiError>();
   const { isBusy, runExclusive } = useBusy();
+  const [attempts, setAttempts] = useState(0);
+  // In a long form, the reason why the dialog stays open may be out of view.
+  useLayoutEffect(() => {
+    if (attempts > 0) dialog.current?.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' });
+  }, [attempts]);
   const submit = async () => {
     setError(undefined);
     try {
@@ -95,6 +100,8 @@ export function FormDialog(props: FormDialogProps) {
       dialog.current?.close();
     } catch (thrown) {
       setError(thrown as ApiError);
+    } finally {
+      setAttempts((count) => count + 1);
     }
   };
   const onSubmit = (event: SubmitEvent) => {

@@ -2,7 +2,7 @@ import { INTERNAL_VARIABLE_PREFIX, isVariableName, MAX_VARIABLE_BYTES } from '..
 import { shellQuote } from '../../src/lib/shell-quote.ts';
 import { formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
-import type { OperationCall } from '../operations/operation-dialog.tsx';
+import type { OperationCall } from '../operations/operation-call.ts';
 import { encodeBytesField } from './values.ts';
 
 /** A change to one variable. Only `set` uses the value. */

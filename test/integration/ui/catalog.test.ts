@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { condition, entrance } from '../../support/entrance.ts';
 import { convertTemplate, readerTemplate } from '../../support/templates.ts';
-import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
+import { expectTexts, findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 import { openPage } from './configuration-pages.ts';
 
 useBrowser();
@@ -25,14 +26,20 @@ test('the install form is accessible', async () => {
 });
 
 test.each([
-  ['private by default', [], ['*']],
-  ['public on request', ['Keep the app private until I have set it up'], []],
-])('an app from the gallery is %s', async (_, unchecked, protect) => {
+  ['private by default', [], ['*'], 'sign-in'],
+  ['public on request', ['Keep the app private until I have set it up'], [], 'anyone'],
+])('an app from the gallery is %s', async (_, unchecked, protect, admitted) => {
   const { page, byRole, fill, click, shows, sent } = await openPage(
     '#/new/catalog/lab/reader',
     undefined,
     ({ responses }) => {
       responses.Template = () => template;
+      const { Plan: plan } = responses;
+      responses.Plan = (request) => {
+        const conditions = Object(request.up).protect ? [condition({ method: 'sign-in' })] : [];
+        const entrances = { after: [entrance({ name: 'feeds.example.com', conditions })], changes: [] };
+        return { plan: { ...Object(plan?.(request)).plan, entrances } };
+      };
     },
   );
   await fill('Domain', 'feeds.example.com');
@@ -40,6 +47,7 @@ test.each([
   await shows("--domain feeds.example.com --protect '*'");
   expect(await findAccessibilityViolations(page)).toEqual([]);
   for (const label of unchecked) await byRole('checkbox', label).click();
+  await expectTexts(page, '.entrances li > :last-child').toEqual([admitted]);
   await click('Install');
   await shows('Address and login');
   expect(sent.Up).toMatchObject({ app: 'reader', protect });

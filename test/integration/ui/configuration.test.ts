@@ -128,43 +128,25 @@ test('shows the state of each domain, and changes domains and their protection',
   await click('Remove the domain');
   await submit('Remove the domain');
   expect(sent).toMatchObject({
-    Protect: { app, site: '', access: 'sign-in' },
+    Protect: { app, site: '*', access: 'sign-in' },
     Up: { app, removeDomains: ['www.shop.example.com'] },
   });
 });
 
 test('restricts the sites and a port to addresses', async () => {
-  const { page, fill, click, submit, shows, sent } = await openPage(`#/app/${app}/domains`);
-  await shows('Open on every node · Everyone');
+  const { page, fill, click, submit, sent } = await openPage(`#/app/${app}/domains`);
   await click('Protect a site');
   await page
     .locator('dialog input[type=radio]::-p-aria(One of the addresses below. All other clients are rejected.)')
     .click();
   await fill('Addresses', 'office, 10.0.0.0/8');
   await submit('Protect');
-  expect(sent.Protect).toMatchObject({ app, site: '', access: 'addresses', from: ['office', '10.0.0.0/8'] });
+  expect(sent.Protect).toMatchObject({ app, site: '*', access: 'addresses', from: ['office', '10.0.0.0/8'] });
+  await click('Actions for 5432');
   await click('Protect port 5432');
   await fill('Addresses', 'office');
   await submit('Protect');
   expect(sent.Protect).toMatchObject({ app, site: '5432', access: 'addresses', from: ['office'] });
-});
-
-test('shows who can reach each site and port', async () => {
-  const protections = [
-    { site: '*', method: 'sign-in', from: ['office'], port: 0 },
-    { site: 'www.shop.example.com/admin', method: 'addresses', from: ['10.0.0.0/8'], port: 0 },
-    { site: '', method: 'addresses', from: ['office'], port: 5432 },
-  ];
-  const { page, shows } = await openPage(`#/app/${app}/domains`, undefined, ({ apps }) => {
-    Object.assign(apps.find(({ name }) => name === app) ?? {}, { protections });
-  });
-  for (const text of [
-    'office, or covey sign-in',
-    'admin: Only 10.0.0.0/8',
-    'Open on every node · Only office',
-  ])
-    await shows(text);
-  expect(await findAccessibilityViolations(page)).toEqual([]);
 });
 
 test('adds an address list to the cluster settings', async () => {

@@ -142,6 +142,8 @@ test('a backup is restored into a new app only under an unused name', async () =
   await byRole('textbox', 'Name of the new app').fill(SHOP);
   await waitForText('An app with this name already exists.');
   await byRole('textbox', 'Name of the new app').fill('copy');
+  await byRole('button', 'Show the plan').click();
+  await waitForText('6 steps');
   await submit();
   expect(requestsOf('RestoreInto')).toMatchObject([
     { app: 'copy', source: 'gone', fromBackup: true, at: BACKUP_TIME },

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { entranceMessageOf } from '../../../src/app/entrances/messages.ts';
 import { parseImportLocation } from '../../../src/cli/import/run-import.ts';
 import { upCommand } from '../../../src/cli/up/up.ts';
 import { domainRowsOf } from '../../../web/domains/addresses.ts';
@@ -12,6 +13,7 @@ import {
 } from '../../../web/new-app/draft.ts';
 import { EMPTY_IMPORT, importCommandOf } from '../../../web/new-app/import-command.ts';
 import { parseDotenv } from '../../../web/variables/dotenv.ts';
+import { entrance } from '../../support/entrance.ts';
 
 test.each([
   ['\uFEFF# note\r\n\r\nexport A = b c # note\r\n', 'b c'],
@@ -104,10 +106,18 @@ test.each([
   expect(parseImportLocation(location)).toEqual({ destination, directory: '/srv/a b' });
 });
 
-test('lists each address once, with its stored target if the peer sends no routes', () => {
+test("a row has the scheme and the port of its entrance's URL", () => {
   const urls = ['https://a.example/api', 'https://a.example/api/*', 'http://b.example:81'];
-  expect(domainRowsOf(urls, { domains: ['a.example/api=api:3000'], routes: null })).toMatchObject([
-    { address: 'a.example/api', host: 'a.example', upstream: 'api:3000', isStored: true },
-    { url: 'http://b.example:81', site: 'b.example', isStored: false },
+  const entrances = [
+    entrance({ name: 'a.example/api' }),
+    entrance({ name: 'b.example' }),
+    entrance({ kind: 'path', name: 'b.example/admin' }),
+    entrance({ kind: 'port', name: '22' }),
+  ].map(entranceMessageOf);
+  const routes = { sites: [], ports: [], dns: [], isPartial: false, entrances };
+  expect(domainRowsOf(urls, { domains: ['a.example/api=api:3000'], routes })).toMatchObject([
+    { address: 'a.example/api', host: 'a.example', isStored: true },
+    { url: 'http://b.example:81', host: 'b.example', isStored: false },
+    { url: 'http://b.example:81/admin', isStored: false },
   ]);
 });

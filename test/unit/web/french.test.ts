@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { expect, test, vi } from 'vitest';
+import { ENTRANCE_TEXTS } from '../../../src/lib/entrance-text.ts';
 import {
   DURABLE_LIMITS_TEXT,
   FAILOVER_STOP_TEXT,
@@ -96,8 +97,13 @@ function textsOf(file: string): { keys: string[]; bare: string[] } {
 }
 
 const found = files.map(textsOf);
-/** The texts that the web UI imports from `src`, and translates with `translateTerm`. */
-const importedKeys = [...Object.values(FAILOVER_SUSPENSION_TEXTS), FAILOVER_STOP_TEXT, DURABLE_LIMITS_TEXT];
+/** The texts that the web UI imports from `src`, and translates with `translateTerm` or `translateImported`. */
+const importedKeys = [
+  ...Object.values(ENTRANCE_TEXTS),
+  ...Object.values(FAILOVER_SUSPENSION_TEXTS),
+  FAILOVER_STOP_TEXT,
+  DURABLE_LIMITS_TEXT,
+];
 const usedKeys = new Set([...found.flatMap(({ keys }) => keys), ...importedKeys]);
 
 test('every text of the web UI has a French translation', () => {
