@@ -78,8 +78,6 @@ const ROUTE_TEXT_TOOLS = '^src/render/caddyfile/(confinement|problems|transform)
 const ROUTE_READERS = [
   '^src/app/entrances/(describe-routes|old-routes|record-traits|text-routes)[.]ts$',
   '^src/app/definition/proxy-routes[.]ts$',
-  // Not converted yet.
-  '^src/handlers/up/settings-handler[.]ts$',
 ];
 
 const HANDLERS = join(import.meta.dirname, 'src/handlers');

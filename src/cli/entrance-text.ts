@@ -22,3 +22,8 @@ export function entranceChangeLines({ entrances }: Pick<Plan, 'entrances'>): str
   });
   return rows.length === 0 ? [] : ['  Entrances:', ...alignRows(rows).map((line) => `    ${line}`)];
 }
+
+/** Whether every entrance is added by the plan, as for a new app. */
+export const addsAllEntrances = ({ entrances }: Pick<Plan, 'entrances'>): boolean =>
+  entrances?.changes.length === entrances?.after.length &&
+  (entrances?.changes ?? []).every(({ before }) => before === null);

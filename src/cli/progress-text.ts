@@ -8,7 +8,7 @@ import { formatSize } from '../lib/bytes.ts';
 import { formatElapsed } from '../lib/durations.ts';
 import { waitText } from '../lib/wait-text.ts';
 import { readWarnings } from '../lib/warnings.ts';
-import { entranceChangeLines } from './entrance-text.ts';
+import { addsAllEntrances, entranceChangeLines } from './entrance-text.ts';
 import { sanitizeLine } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
@@ -19,7 +19,7 @@ export interface PlanTextOptions {
   shown?: Plan | undefined;
   /** True if the command has already printed which operation it runs. */
   isAnnounced?: boolean | undefined;
-  /** True if the command has printed all entrances of an app that had none before. */
+  /** True if the command has printed the app's entrances. They are not repeated if all are new. */
   areEntrancesListed?: boolean | undefined;
 }
 
@@ -30,7 +30,7 @@ export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTex
     shown && isDeepStrictEqual(linesOf(shown), linesOf(plan)) ? [] : linesOf(plan);
   const details = [
     ...ifNew(serviceChangeLines),
-    ...(areEntrancesListed ? [] : ifNew(entranceChangeLines)),
+    ...(areEntrancesListed && addsAllEntrances(plan) ? [] : ifNew(entranceChangeLines)),
     ...(hasSteps ? ifNew(stepListLines) : []),
   ];
   const hasHeading = details.length > 0 || !(shown || isAnnounced);

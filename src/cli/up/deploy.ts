@@ -245,7 +245,7 @@ export function printPlanned(
   const changes = planLines(plan, printer, {
     hasSteps: hasSteps || session.verbose,
     isAnnounced: hasSummary,
-    areEntrancesListed: hasSummary && !context.stored && !context.isAdoption,
+    areEntrancesListed: hasSummary && plan.summary !== null,
   });
   const lines = hasSummary
     ? [...summary, ...warningLines, ...(changes.length > 0 ? ['', ...changes] : [])]
