@@ -33,6 +33,11 @@ const appContainers = () =>
     `docker inspect --format '{{.Name}} {{.Id}} {{.State.StartedAt}}' $(docker ps --quiet) | grep -v ^/covey- | sort`,
   );
 
+/** The upgrade stores the identity of a link's target, which `linkedApp` checks. */
+function withoutLinkMigration(stored: Awaited<ReturnType<typeof record>>): object | undefined {
+  return stored?.links ? { ...stored, links: undefined, revision: undefined } : stored;
+}
+
 const hasJournal = async ({ name }: PublishedApp) =>
   (await must('node1', 'consul', 'kv', 'get', '-keys', JOURNAL_PREFIX)).includes(name);
 
@@ -63,7 +68,7 @@ describe.each(FORMATS)('format $format, written by version $version', ({ format,
   let moved: PublishedApp;
   let containersBefore: string;
   let recordsBefore: unknown[];
-  const records = () => Promise.all(apps.map(({ name }) => record(name())));
+  const records = () => Promise.all(apps.map(async ({ name }) => withoutLinkMigration(await record(name()))));
 
   beforeAll(async () => {
     await upAtRelease(commit, NODES.length, LAB_OPTIONS);

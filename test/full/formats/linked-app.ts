@@ -1,6 +1,6 @@
 // An app with a link and durable writes, which exist since format 5. It keeps its notes in the uploaded app.
 import { expect, it } from 'vitest';
-import { must } from '../../e2e/support.ts';
+import { must, record } from '../../e2e/support.ts';
 import { fetchPage, postForm } from '../../e2e/up/laptop.ts';
 import { type StoredApp, WAIT } from './git-app.ts';
 import { notesImageFiles, projectOnNode } from './project.ts';
@@ -39,6 +39,13 @@ function declareTests(): void {
   it('still has durable writes', async () => {
     const status = () => must('node1', 'covey', 'status');
     await expect.poll(status, WAIT).toMatch(new RegExp(`^${APP} .* durable(?! [(])`, 'm'));
+  });
+
+  it("has the identity of its link's target", async () => {
+    const links = async () => (await record(APP))?.links;
+    await expect
+      .poll(links, WAIT)
+      .toMatchObject([{ app: TARGET, origin: (await record(TARGET))?.created_at }]);
   });
 
   it('writes through its link, before and after a move', async () => {
