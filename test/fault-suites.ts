@@ -27,6 +27,7 @@ const SUITES: Record<string, FaultSuite> = {
     soaks: ['dead-node', 'email-sender', 'moves', 'ports'].map((name) => `full/incidents/${name}`),
   },
   conversion: { soaks: ['full/real-apps/postgres-faults'] },
+  access: { soaks: ['full/up/random-access-leaks'], shared: ['full/up/random-access'] },
   events: { soaks: ['full/events'] },
   postgres: { soaks: [`${DATABASES}/postgres-leader`] },
   mariadb: { soaks: [`${DATABASES}/mariadb-leader`] },
