@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { appNameFrom } from '../../src/app/settings/name.ts';
 import type { Summary__Output as Summary } from '../../src/generated/covey/v1/Summary.ts';
 import type { TemplateReply__Output as TemplateReply } from '../../src/generated/covey/v1/TemplateReply.ts';
+import type { UpRequest } from '../../src/generated/covey/v1/UpRequest.ts';
 import { unlessInvalid } from '../../src/lib/errors.ts';
 import { hasSeveralHosts } from '../../src/lib/site-hosts.ts';
 import { EVERY_SITE } from '../../src/render/protection.ts';
@@ -136,8 +137,8 @@ function FixedPasswords({
 }
 
 /**
- * Shows the plan of the installation, and starts it. The first plan has no protection, so it also rejects
- * a proxy label without which the app must not be opened later. A second one has the protected entrances.
+ * Shows the plan of the installation, and starts it. The first plan has the default protection, so it also
+ * rejects a proxy label without which the app must not be opened later. A second one is that of a public app.
  */
 function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
   const opening = useOpenChoices(formCall);
@@ -151,19 +152,22 @@ function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
   const addresses = summary
     ? [...summary.sites.map(({ url }) => url), ...summary.dns.map(({ host }) => host)]
     : [];
-  const hasSites = addresses.length > 0;
-  const protect = hasSites && isProtectionChosen ? [EVERY_SITE] : [];
-  const isProtected = protect.length > 0;
-  const second = usePlan(
-    hasSites ? { ...call, request: { ...call.request, protect: [EVERY_SITE] } } : undefined,
-  );
-  const shown = isProtected ? second.plan : reply;
-  const failed = planError ?? (isProtected ? second.error : undefined);
+  const hasEntrances = addresses.length > 0 || Boolean(summary?.ports.length);
+  const open = [...((call.request as UpRequest).open ?? []), EVERY_SITE];
+  const publicCall = {
+    ...call,
+    request: { ...call.request, open },
+    command: [...call.command, '--open', EVERY_SITE],
+  };
+  const second = usePlan(isProtectionChosen ? undefined : publicCall);
+  const [chosen, shown] = isProtectionChosen ? [call, reply] : [publicCall, second.plan];
+  const failed = planError ?? (isProtectionChosen ? undefined : second.error);
   const install = async () => {
     // The peer chooses the nodes for each request, but the user has seen these.
     const id = await startOperation('Up', {
-      ...call.request,
-      protect,
+      ...chosen.request,
+      // A peer of 0.5.0 protects the app only on request.
+      protect: isProtectionChosen ? [EVERY_SITE] : [],
       master: summary?.master,
       slave: summary?.slave,
     });
@@ -174,8 +178,8 @@ function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
       {summary ? <SummaryFacts summary={summary} /> : !planError && <Loading />}
       {summary && !shown && !failed && <Loading />}
       <EntranceList entrances={shown?.plan?.entrances?.after ?? []} />
-      <Warnings warnings={[...warningsIn(reply), ...warningsIn(reply?.plan)]} />
-      {hasSites && (
+      <Warnings warnings={[...warningsIn(shown), ...warningsIn(shown?.plan)]} />
+      {hasEntrances && (
         <div class="stack tight">
           <Checkbox
             label={t('Keep the app private until I have set it up')}
@@ -185,7 +189,7 @@ function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
           <small>
             {t('Many apps make their first visitor the administrator.')}{' '}
             {t(
-              'Published ports stay open. An app may not start if it calls its own domain via another node, a proxy or a NAT.',
+              'Its published ports stay closed. An app may not start if it calls its own domain via another node, a proxy or a NAT.',
             )}
           </small>
           {hasSeveralHosts(addresses) && (
@@ -200,7 +204,7 @@ function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
       <ErrorAlert error={failed ?? error} />
       <OpenChoices choices={opening} error={failed} />
       <div class="row new-app-buttons">
-        <Command command={[...call.command, ...protect.flatMap((site) => ['--protect', site])]} />
+        <Command command={chosen.command} />
         {failed && (
           <Button onClick={planError ? requestPlan : second.requestPlan}>{t('Analyze again')}</Button>
         )}
@@ -208,7 +212,7 @@ function Review({ app, call: formCall }: { app: string; call: InstallCall }) {
           variant="primary"
           icon={Rocket}
           // A plan locks the app's name.
-          isDisabled={!shown || (hasSites && !second.plan && !second.error) || second.isLoading}
+          isDisabled={!shown || second.isLoading}
           isBusy={isBusy}
           onClick={() => runExclusive(install).catch(setError)}
         >

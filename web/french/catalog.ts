@@ -30,8 +30,8 @@ export const FRENCH_CATALOG: Readonly<Record<string, string>> = {
     'Garder l’application privée jusqu’à la fin de sa configuration',
   'Many apps make their first visitor the administrator.':
     'Beaucoup d’applications font de leur premier visiteur l’administrateur.',
-  'Published ports stay open. An app may not start if it calls its own domain via another node, a proxy or a NAT.':
-    'Les ports publiés restent ouverts. Une application peut ne pas démarrer si elle appelle son propre domaine via un autre nœud, un proxy ou un NAT.',
+  'Its published ports stay closed. An app may not start if it calls its own domain via another node, a proxy or a NAT.':
+    'Ses ports publiés restent fermés. Une application peut ne pas démarrer si elle appelle son propre domaine via un autre nœud, un proxy ou un NAT.',
   'The app is private. Finish its setup, then open it to everyone.':
     'L’application est privée. Terminez sa configuration, puis ouvrez-la à tous.',
   'At each site, your browser first asks for the user name covey-login and the password.':

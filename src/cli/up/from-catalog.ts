@@ -29,12 +29,7 @@ import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { variableChangesOfFlags } from './local-variables.ts';
 import { routeAndPathChangesOf } from './request.ts';
-import {
-  askForSetupProtection,
-  deployPrivately,
-  openingLines,
-  publicInstallNote,
-} from './setup-protection.ts';
+import { chooseSetupAccess, deployPrivately, openingLines } from './setup-protection.ts';
 import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
 import type { UpFlags } from './up-flags.ts';
 
@@ -76,9 +71,13 @@ export async function upFromCatalog(command: Command, templateName: string, flag
     await uploadObjects(session, upload, (known) => packMissingObjects(upload, known));
     const isUpgrade = template.change?.isChanged && !flags.plan && !skippingFlag;
     const rehearse = flags.rehearse ?? Boolean(isUpgrade);
-    const isPrivate = !flags.plan && (await protectsSetup(session, request, { template, target, prompt }));
+    const isDecided =
+      flags.plan || stored || [...(request.protect ?? []), ...(request.open ?? [])].includes(EVERY_SITE);
+    const access = isDecided ? undefined : await chooseSetupAccess(session, request, prompt);
+    const isPrivate = access === 'password';
     const deploy = isPrivate ? deployPrivately : deployWithSettings;
-    const isDeployed = await deploy(session, request, { ...flags, rehearse, stored });
+    const open = [...(request.open ?? []), ...(access === 'public' ? [EVERY_SITE] : [])];
+    const isDeployed = await deploy(session, { ...request, open }, { ...flags, rehearse, stored });
     if (!isDeployed && !(flags.plan && stored)) return;
     const lines = [
       ...loginLines(template, target.name),
@@ -86,19 +85,6 @@ export async function upFromCatalog(command: Command, templateName: string, flag
     ];
     for (const line of lines) printNote(session, line);
   });
-}
-
-/** Returns whether the user wants a new app to be private until it is set up. A script only gets a note. */
-async function protectsSetup(
-  session: CliSession,
-  request: UpRequest,
-  { template, target, prompt }: QuestionContext,
-): Promise<boolean> {
-  if (target.existing || request.protect?.includes(EVERY_SITE)) return false;
-  if (prompt) return await askForSetupProtection(session, request, prompt);
-  if (!session.json && (template.needsDomain || request.addDomains?.length) && !request.protect?.length)
-    printWrapped(publicInstallNote(target.name));
-  return false;
 }
 
 /** Returns the flag whose effect a rehearsal cannot test, if there is one. */

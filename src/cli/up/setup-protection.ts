@@ -7,31 +7,42 @@ import { readProgressWarning } from '../../lib/warnings.ts';
 import { EVERY_SITE } from '../../render/protection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { FailedStartError } from '../containers/failed-start-hint.ts';
-import { print, printWrapped } from '../output.ts';
+import { printWrapped } from '../output.ts';
 import { askYesOrNo, type Prompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
-import { deployWithSettings, printLocalWarnings, requestUpPlan, type UpDeployOptions } from './deploy.ts';
+import {
+  deployWithSettings,
+  printLocalWarnings,
+  printNote,
+  requestUpPlan,
+  type UpDeployOptions,
+} from './deploy.ts';
 import { printSiteLogin, readSiteAccess } from './site-access.ts';
 
 const RISK =
   'Many apps make their first visitor the administrator, and public certificate logs reveal each new domain.';
 
-/** Returns the note for an installation that cannot ask whether to protect the sites. */
-export const publicInstallNote = (app: string): string =>
-  `note: ${app} is public from its start. ${RISK} To keep it private until you run \`covey domain unprotect ${app}\`, install it with \`--protect '*'\`.`;
+/** `ports`: the app has no site, so it is private without a password. The peer keeps its ports closed. */
+type SetupAccess = 'public' | 'password' | 'ports';
 
-/** Asks whether to protect the sites of a new app. Returns false without a question if it has none. */
-export async function askForSetupProtection(
+/** Returns how a new app is kept private. Without a prompt, it always is. */
+export async function chooseSetupAccess(
   session: CliSession,
   request: UpRequest,
-  prompt: Prompt,
-): Promise<boolean> {
-  // This plan has no protection, so it also rejects a proxy label without which the app must not be opened.
+  prompt: Prompt | undefined,
+): Promise<SetupAccess> {
+  // This plan requests no protection, so it also rejects a proxy label without which the app must not be opened.
   const summary = (await requestUpPlan(session, request))?.plan.summary;
   // Only `dns` has the hosts of a CADDYFILE.
-  if (!summary?.sites.length && !summary?.dns.length) return false;
-  printWrapped(`\n${RISK}`);
-  return await askYesOrNo(prompt, `Protect ${request.app} with a password until you have set it up?`, true);
+  const access = summary?.sites.length || summary?.dns.length ? 'password' : 'ports';
+  if (prompt === undefined || (access === 'ports' && !summary?.ports.length)) return access;
+  printWrapped(`
+${RISK}`);
+  const question =
+    access === 'password'
+      ? `Protect ${request.app} with a password until you have set it up?`
+      : `Keep the ports of ${request.app} closed until you have set it up?`;
+  return (await askYesOrNo(prompt, question, true)) ? access : 'public';
 }
 
 /**
@@ -53,7 +64,8 @@ export async function deployPrivately(
   if (!isDeployed) return false;
   const access = await readSiteAccess({}, session.signal);
   try {
-    const change = { app, ...access, wait: true };
+    // The addresses of `--protect-from` are meant only for the sites and ports that the user has named.
+    const change = { app, ...access, replace: true, wait: true };
     const stream = session.connection.stream(clusterMethods.Protect, change, { signal: session.signal });
     const warnings = (await Array.fromAsync(stream)).flatMap((each) => readProgressWarning(each) ?? []);
     printLocalWarnings(session, app, warnings);
@@ -68,7 +80,7 @@ export async function deployPrivately(
       },
     );
   }
-  print(`\n${app} is private. Your browser first asks for this login:`);
+  printNote(session, `\n${app} is private. Your browser first asks for this login:`);
   printSiteLogin(access, {}, session);
   return true;
 }
@@ -100,6 +112,6 @@ export async function openingLines(
 
 function withProtectionHint(thrown: unknown, app: string): unknown {
   if (!(thrown instanceof FailedStartError)) return thrown;
-  const advice = `If ${app} calls its own domain while it starts, the protection may have blocked that. Run this command again, and decline the password.`;
+  const advice = `If ${app} calls its own domain while it starts, the protection may have blocked that. To install it as a public app, run this command again with \`--open '${EVERY_SITE}'\`.`;
   return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: `${thrown.hint} ${advice}` });
 }

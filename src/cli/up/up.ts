@@ -20,9 +20,8 @@ for confirmation only if data would be dropped or no longer be protected.
 
 \`catalog:NAME\` installs a template that \`covey catalog search\` lists. If the app
 exists and its template has changed, covey shows the difference and rehearses
-the upgrade. For a new app, covey offers to protect its sites with a password
-until you have set it up. With \`--yes\` they are public, unless you add
-\`--protect '*'\`.
+the upgrade. A new app is private until you have set it up: its sites get a
+password, and its ports stay closed. \`--open '*'\` installs a public app.
 
 With \`--no-start\`, the app stays stopped until \`covey start APP\` or the next
 \`covey up\`. Meanwhile, \`covey run APP SERVICE -- COMMAND\` can set it up. If

@@ -37,7 +37,7 @@ import {
   type ReleaseSpec,
   withDataFiles,
 } from '../apps/index.ts';
-import { assertServesProtected, protectionWithRequested } from '../routes/index.ts';
+import { assertServesProtected, protectionWithRequested, rulesOfNewTemplateApp } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
 import { assertAppNameVacant, loadAppOwner, reserveAppName, resolveAppIdentity } from '../tenants/index.ts';
@@ -180,16 +180,20 @@ async function completeSpec(
     const variables = await deps.variables.change(scope, current, request.variables, by, signal);
     settings = { ...others, ...(variables && { variables }) };
   }
+  const isNewTemplateApp = !existing && Boolean(request.source?.template);
   return {
     ...spec,
     settings,
+    ...(isNewTemplateApp && { protection: rulesOfNewTemplateApp(request, spec.protection ?? []) }),
     review: async (record, { summary }) => {
       assertVariableServicesExist(request, summary);
       const newHosts = record.domains.filter((host) => !existing?.record.domains.includes(host));
       const { dns, warnings } = await deps.checkNewHosts(newHosts, record);
       if (!dryRun) assertServesProtected(request, record);
       if (tenant && !existing && !dryRun) await reserveAppName(deps.kv, app, tenant, signal);
-      const undecidedLabels = undecidedLabelsOf(summary?.siteLabels, record.protection);
+      // The default rule of a template ends after the setup, so it cannot replace a label.
+      const lastingRules = isNewTemplateApp ? spec.protection : record.protection;
+      const undecidedLabels = undecidedLabelsOf(summary?.siteLabels, lastingRules);
       const variableWarnings = ineffectiveVariableWarnings(request, spec.settings, summary);
       return { dns, undecidedLabels, warnings: [...resolved.warnings, ...warnings, ...variableWarnings] };
     },

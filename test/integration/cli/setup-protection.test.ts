@@ -18,8 +18,9 @@ async function install(
   {
     flags = [],
     sites = [SITE],
+    ports = [],
     fails,
-  }: { flags?: string[]; sites?: (typeof SITE)[]; fails?: 'Up' | 'Protect' } = {},
+  }: { flags?: string[]; ports?: object[]; sites?: (typeof SITE)[]; fails?: 'Up' | 'Protect' } = {},
 ) {
   const deploys: UpRequest[] = [];
   const protects: ProtectRequest[] = [];
@@ -42,7 +43,7 @@ async function install(
       yield { end: { app: 'album' } };
     },
     async *Up(request) {
-      yield { plan: { app: 'album', operation: 'deploy', summary: { master: 'node1', sites } } };
+      yield { plan: { app: 'album', operation: 'deploy', summary: { master: 'node1', sites, ports } } };
       if (request.planOnly) return;
       deploys.push(request);
       yield { step: { id: 'start@node1', state: 'RUNNING' } };
@@ -64,7 +65,7 @@ async function install(
   });
   const { stdout, exitCode } = await running;
   expect(remaining).toEqual([]);
-  return { output: stdout.replace(/\s+/g, ' ').trim(), exitCode, deploys, protects };
+  return { stdout, output: stdout.replace(/\s+/g, ' ').trim(), exitCode, deploys, protects };
 }
 
 test('on a terminal, all sites are private from the first deploy, with a printed password', async () => {
@@ -93,19 +94,42 @@ test('the command that opens the app retains a protection that the user has requ
   expect(output).toMatch(/domain unprotect album '\*'$/);
 });
 
+const ONLY_PORT = {
+  sites: [],
+  ports: [{ service: 'web', published: '1883', target: '1883', reach: 'closed' }],
+};
+
 test.each<[string, ...Parameters<typeof install>]>([
   ['the user declines the password', ['n', ''], {}],
-  ['the app has no site', [''], { sites: [] }],
+  ['the user declines to close the ports of an app without a site', ['n', ''], ONLY_PORT],
+  ['a script asks for that', undefined, { flags: ['--yes', '--open', '*'] }],
 ])('an installation is public if %s', async (_, answers, options) => {
   const { output, deploys, protects } = await install(answers, options);
-  expect([deploys, protects]).toMatchObject([[{ protect: [] }], []]);
+  expect([deploys, protects]).toMatchObject([[{ protect: [], open: ['*'] }], []]);
   expect(output).not.toContain('unprotect');
 });
 
-test('a script installs a public app, and gets a note before the deploy', async () => {
+test('a script opens no port of an app without a site, which gets no password', async () => {
+  const { deploys, protects } = await install(undefined, { flags: ['--yes'], ...ONLY_PORT });
+  expect([deploys, protects]).toMatchObject([[{ open: [] }], []]);
+});
+
+test('a script installs a private app, and gets its password and the command that opens it', async () => {
   const { output, deploys, protects } = await install(undefined, { flags: ['--yes'] });
-  expect([deploys, protects]).toMatchObject([[{ protect: [] }], []]);
-  expect(output).toMatch(/album is public from its start.*`--protect '\*'`.*https:\/\/album\.lab$/);
+  expect([deploys, protects]).toMatchObject([[{ protect: ['*'], open: [] }], [{ access: 'password' }]]);
+  expect(output).toContain(`Password: ${protects[0]?.password}`);
+  expect(output).toMatch(/domain unprotect album$/);
+});
+
+test('with `--json`, the last object has the login', async () => {
+  const { stdout, protects } = await install(undefined, { flags: ['--yes', '--json'] });
+  const objects = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  expect(objects.at(-1)).toEqual({
+    login: { method: 'password', user: 'covey-login', password: protects[0]?.password },
+  });
 });
 
 test('a declined deploy sets no password', async () => {
@@ -113,7 +137,7 @@ test('a declined deploy sets no password', async () => {
 });
 
 test.each([
-  ['Up', /web has exited.*calls its own domain.*decline the password/],
+  ['Up', /web has exited.*calls its own domain.*--open '\*'/],
   ['Protect', /installed and private, but has no password.*Consul does not respond.*domain protect album/],
 ] as const)('a failure of %s names the next step, and prints no password', async (fails, expected) => {
   const { output, exitCode } = await install(['', ''], { fails });

@@ -26,9 +26,14 @@ test('the install form is accessible', async () => {
 });
 
 test.each([
-  ['private by default', [], ['*'], 'sign-in'],
-  ['public on request', ['Keep the app private until I have set it up'], [], 'anyone'],
-])('an app from the gallery is %s', async (_, unchecked, protect, admitted) => {
+  ['private by default', [], { protect: ['*'] }, 'sign-in'],
+  [
+    'public on request',
+    ['Keep the app private until I have set it up'],
+    { protect: [], open: ['*'] },
+    'anyone',
+  ],
+])('an app from the gallery is %s', async (_, unchecked, access, admitted) => {
   const { page, byRole, fill, click, shows, sent } = await openPage(
     '#/new/catalog/lab/reader',
     undefined,
@@ -36,7 +41,7 @@ test.each([
       responses.Template = () => template;
       const { Plan: plan } = responses;
       responses.Plan = (request) => {
-        const conditions = Object(request.up).protect ? [condition({ method: 'sign-in' })] : [];
+        const conditions = Object(request.up).open?.includes('*') ? [] : [condition({ method: 'sign-in' })];
         const entrances = { after: [entrance({ name: 'feeds.example.com', conditions })], changes: [] };
         return { plan: { ...Object(plan?.(request)).plan, entrances } };
       };
@@ -44,11 +49,11 @@ test.each([
   );
   await fill('Domain', 'feeds.example.com');
   await click('Review');
-  await shows("--domain feeds.example.com --protect '*'");
+  await shows('--domain feeds.example.com');
   expect(await findAccessibilityViolations(page)).toEqual([]);
   for (const label of unchecked) await byRole('checkbox', label).click();
   await expectTexts(page, '.entrances li > :last-child').toEqual([admitted]);
   await click('Install');
   await shows('Address and login');
-  expect(sent.Up).toMatchObject({ app: 'reader', protect });
+  expect(sent.Up).toMatchObject({ app: 'reader', ...access });
 });

@@ -26,6 +26,7 @@ import { fakeContext } from '../../../support/context.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { viewOfRecords } from '../../../support/records.ts';
+import { publish, routeApp } from '../../../support/routed-app.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'anna', role: 'admin' } } as const;
@@ -44,6 +45,8 @@ const BLOG = 'blog_main.12345';
 const blog = { ...placed, repo_url: 'https://git.example.com/blog', branch: 'main' };
 
 interface ClusterOptions {
+  /** The services of a release that is routed with the request's settings. */
+  project?: Record<string, object>;
   /** Nodes that are too old, whose report is missing, and that are down. */
   older?: string[];
   unknown?: string[];
@@ -89,6 +92,11 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     if (action.kind === 'build') throw new CoveyError('failed', 'The build failed.');
     if (action.kind !== 'inspect') return undefined;
     const { project, commit } = action;
+    if (options.project) {
+      const { settings } = steps.findLast((each) => each.action.kind === 'fetch').action.settings;
+      const { release, summary } = routeApp(options.project, { settings, project });
+      return { ...release, commit, summary };
+    }
     const config = {
       services: { web: { image: 'web', ...(network && { networks: { shared: null } }) } },
       networks: { shared: { name: network?.name, external: true } },
@@ -133,7 +141,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     timeouts: { undo: 1_000, observe: 1_000, examine: 1_000 },
   });
   const stateOf = (name: string) => {
-    const version = older.includes(name) ? '0.4.0' : '0.5.0';
+    const version = older.includes(name) ? '0.4.0' : '0.6.0';
     return { entries: [{ key: 'peer', value: JSON.stringify({ version, address: '' }) }] };
   };
   const states = new Map(
@@ -197,6 +205,39 @@ describe('Up', () => {
     const plan = messages.find((message) => message.plan)?.plan;
     expect(plan?.warningDetails).toContainEqual(expect.objectContaining({ reason: 'domain-not-pointed' }));
     expect(plan?.steps?.map(({ node }) => node)).toContain('n2');
+  });
+
+  describe('an app from a template', () => {
+    const source = { ...upload, template: { catalog: 'lab', name: 'shop', commit: UPLOADED } };
+
+    /** Returns who is admitted to each entrance of the plan. */
+    async function accessAfter(request: object, records = {}) {
+      const cluster = createCluster(records, { project: { web: { image: 'web', ...publish('2222:22') } } });
+      const addDomains = ['new.example.com=web:80', 'api.example.com=web:81'];
+      const messages = await cluster.up({ source, addDomains, ...request });
+      const { after } = messages.findLast(({ plan }) => plan).plan.entrances;
+      return Object.fromEntries(
+        after.map(({ name, clients, conditions }) => [name, conditions[0]?.method ?? clients]),
+      );
+    }
+    const access = (site: string, api: string, port: string) => ({
+      'new.example.com': site,
+      'api.example.com': api,
+      2222: port,
+    });
+
+    test.each([
+      [[], access('sign-in', 'sign-in', 'nobody')],
+      [['api.example.com'], access('sign-in', 'anyone', 'nobody')],
+      [['2222'], access('sign-in', 'sign-in', 'anyone')],
+      [['*'], access('anyone', 'anyone', 'anyone')],
+    ])('is installed with only the entrances %j open', async (open, expected) => {
+      expect(await accessAfter({ open })).toEqual(expected);
+    });
+
+    test('gets no rule in an upgrade', async () => {
+      expect(await accessAfter({}, { shop })).toMatchObject({ 'api.example.com': 'anyone' });
+    });
   });
 
   const services = ['db', 'web'].map((name) => ({ name, image: name, built: false }));
