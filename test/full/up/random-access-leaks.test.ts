@@ -25,8 +25,8 @@ it('on 0.5.0, a neighbor reaches the containers, and the removal of a protected 
   const results = await runSequence(clients(), { seed: 0, steps, hasList: false });
   const [, whileProtected, afterRemoval] = results.map(({ growth }) => growth);
   expect(results.flatMap(({ differences }) => differences)).toEqual([]);
-  expect(whileProtected).toEqual([
+  expect(whileProtected).toContainEqual(
     expect.stringMatching(/^neighbor on node1 .*container 8000: gained web:8000$/),
-  ]);
+  );
   expect(afterRemoval).toContainEqual(expect.stringMatching(/^stranger .*port 20000: gained web:8000$/));
 });

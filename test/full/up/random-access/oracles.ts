@@ -72,10 +72,14 @@ export function createGrowthCheck(): (request: AccessRequest, probes: readonly P
   let granted = new Set<string>();
   let restricted = new Set<string>();
   const served = new Set<string>();
-  return ({ serves = [], servesEarlier, restricts, opens = [], isCopy }, probes) => {
+  return ({ serves = [], servesEarlier, restricts, opens, isCopy }, probes) => {
+    // The rule may belong to a host or a port that is closed now, so no probe shows which grants it covered.
+    if (opens) restricted = new Set();
+    // Other numbers of a container's port share its rule.
+    const opened = new Set(probes.filter(({ name }) => opens?.includes(name)).flatMap(grantsOf));
     const isRequested = ({ way, name }: Probe, grant: string) =>
       way !== 'container' &&
-      (opens.includes(name) ||
+      (opened.has(grant) ||
         ((serves.includes(name) || (servesEarlier && served.has(name))) && !restricted.has(grant)));
     // Even a public port gives no right to the container's own address, where no rule could apply.
     const isNew = ({ way }: Probe, grant: string) => way === 'container' || !granted.has(grant);
