@@ -147,7 +147,7 @@ async function probeUntilSettled(
 /** Returns the app of a sequence under its current name, and its copies. */
 async function appsOf(sequence: string): Promise<string[]> {
   const keys = await must(CLI_NODE, 'consul', 'kv', 'get', '-keys', `app/${sequence}`);
-  return keys.match(new RegExp(`(?<=^app/)${sequence}(\\D.*)?$`, 'gm')) ?? [];
+  return keys.match(new RegExp(`(?<=^app/)${sequence}([a-z_].*)?$`, 'gm')) ?? [];
 }
 
 async function destroyApp(sequence: string, app: string): Promise<void> {
