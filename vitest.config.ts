@@ -156,6 +156,8 @@ const LONG = [
   'proxy/balance',
   'proxy/balance-drain',
   'proxy/balance-tls',
+  'proxy/client-addresses',
+  'proxy/closed-ports',
   'proxy/cluster-settings',
   'proxy/domain-check',
   'proxy/first-orders',

@@ -56,7 +56,7 @@ remove_docker_objects() {
   fi
   docker ps --quiet --filter label=com.docker.compose.project=covey | each docker stop
   docker ps --all --quiet --filter label=com.docker.compose.project=covey | each docker rm --force --volumes
-  docker ps --all --quiet --filter 'name=^covey-(scrub$|port-forward-|relay-|rename-|proof-)' | each docker rm --force
+  docker ps --all --quiet --filter 'name=^covey-(scrub$|port-forward-|relay-|network-|rename-|proof-)' | each docker rm --force
   docker volume rm --force covey_consul covey_caddy-config covey_caddy-data > /dev/null
   tenant_networks=$(docker network ls --quiet | xargs docker network inspect --format '{{.Name}} {{index .Options "com.docker.network.bridge.name"}}' |
     awk '$1 == "cluster_default" || $2 ~ /^cvt-/ { print $1 }')
@@ -71,6 +71,26 @@ remove_docker_objects() {
   done
   for label in covey.made-of $(sort -u $projects | sed 's/^/com.docker.compose.project=/'); do
     docker image prune --all --force --filter "label=$label" > /dev/null
+  done
+}
+
+# The peer adds these for published ports, and for the ports of protected sites on the host network.
+remove_port_rules() {
+  for family in iptables ip6tables; do
+    program=$family-nft
+    $program --wait --table mangle --list-rules INPUT > /dev/null 2>&1 || program=$family-legacy
+    for jump in 'PREROUTING -j COVEY-REPLIES' 'INPUT -j COVEY-CLOSED'; do
+      # shellcheck disable=SC2086
+      $program --wait --table mangle --delete $jump 2> /dev/null || continue
+      $program --wait --table mangle --flush "${jump##* }"
+      $program --wait --table mangle --delete-chain "${jump##* }"
+    done
+  done
+  while ip -4 rule delete fwmark 0x10000000/0x10000000 2> /dev/null; do :; done
+  # The routes exist only if an app has published a port.
+  for route in 'local default table 7700' 'local 192.88.99.98' 'local 192.88.99.99'; do
+    # shellcheck disable=SC2086
+    ip -4 route delete $route dev lo 2> /dev/null || true
   done
 }
 
@@ -163,6 +183,7 @@ rm -f /etc/apt/apt.conf.d/20covey
 [ ! -x /usr/local/sbin/covey-firewall ] || /usr/local/sbin/covey-firewall remove
 remove_units
 [ -z "$has_docker" ] || remove_docker_objects
+remove_port_rules
 remove_store
 remove_releases
 [ -z "$has_docker" ] || remove_docker

@@ -112,6 +112,10 @@ export const recordSchema = z.looseObject({
   port_protection: z.array(portRuleSchema).nullish(),
   /** The container ports that were closed when they were last in the compose file. They stay closed. */
   closed_ports: z.array(containerPortSchema).nullish(),
+  /** The closed ports on the host network that have lost their site. See `closedHostPortsOf`. */
+  former_host_ports: z
+    .array(z.looseObject({ service: z.string(), port: z.int().min(1).max(65_535) }))
+    .nullish(),
   /** The ports of other apps that this app may reach. Deploys and rollbacks carry the field over. */
   links: z.array(appLinkSchema).nullish(),
   /** Set if `covey up` created the app or `covey app adopt` converted it. */

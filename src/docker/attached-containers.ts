@@ -44,6 +44,8 @@ export interface HelperContainer {
   mounts: readonly { type: 'bind' | 'volume'; source: string; target: string; isReadOnly: boolean }[];
   limits?: { cpus: number; memory: number; pids: number } | undefined;
   runtime?: string | undefined;
+  /** The ID of a container whose network namespace it shares and may configure, instead of having no network. */
+  networkOf?: string;
 }
 
 /**
@@ -202,7 +204,7 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
         },
       }),
 
-    createHelper: ({ name, project, image, mounts, limits, runtime }) =>
+    createHelper: ({ name, project, image, mounts, limits, runtime, networkOf }) =>
       create(name, {
         ...ATTACHED_CONFIG,
         Image: image,
@@ -219,7 +221,7 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
         },
         HostConfig: {
           ...ATTACHED_HOST_CONFIG,
-          NetworkMode: 'none',
+          NetworkMode: networkOf ? `container:${networkOf}` : 'none',
           Mounts: mounts.map(({ type, source, target, isReadOnly }) => ({
             Type: type,
             Source: source,
@@ -229,7 +231,7 @@ export function createAttachedContainerApi(docker: Docker, call: RunDockerReques
           ShmSize: HELPER_SHM_BYTES,
           CapDrop: ['ALL'],
           // Entrypoints prepare the files of another user, and switch to that user. A tenant's may do so too.
-          CapAdd: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'SETGID', 'SETUID'],
+          CapAdd: networkOf ? ['NET_ADMIN'] : ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'KILL', 'SETGID', 'SETUID'],
           SecurityOpt: ['no-new-privileges:true'],
           ...(runtime && { Runtime: runtime }),
           ...(limits && {

@@ -2,8 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { ifExists, readIfExists } from '../lib/files.ts';
 import { shareReads } from '../lib/shared-reads.ts';
 
-/** The state codes of `/proc/net/tcp` and `udp` for established and listening sockets. */
+/** The state codes of `/proc/net/tcp` and `udp` for established, half-closed and listening sockets. */
 const ESTABLISHED = '01';
+const HALF_CLOSED = ['05', '08'];
 const LISTENING: Record<string, string> = { tcp: '0A', udp: '07' };
 
 export interface KernelListener {
@@ -63,6 +64,20 @@ export function countConnectionsTo(table: string, addresses: readonly string[]):
 export interface Endpoint {
   address: string;
   port: number;
+}
+
+/** Returns the connections in `/proc/net/tcp` that can still carry data. */
+export function listOutgoingConnections(table: string): { localPort: number; remote: Endpoint }[] {
+  const lines = table.matchAll(/^\s*\d+: \w{8}:(\w{4}) (\w{8}):(\w{4}) (\w\w) /gm);
+  return [...lines]
+    .filter(([, , , , state = '']) => [ESTABLISHED, ...HALF_CLOSED].includes(state))
+    .map(([, localPort = '', address = '', port = '']) => ({
+      localPort: Number.parseInt(localPort, 16),
+      remote: {
+        address: Buffer.from(address, 'hex').toReversed().join('.'),
+        port: Number.parseInt(port, 16),
+      },
+    }));
 }
 
 /** Parses `ADDRESS:PORT`. Returns undefined for any other text, including an IPv6 address. */

@@ -1,4 +1,5 @@
 import { DAY_MS } from '../lib/durations.ts';
+import { CoveyError } from '../lib/errors.ts';
 import type { HelperContainer } from './attached-containers.ts';
 import type { Engine } from './engine.ts';
 
@@ -51,4 +52,29 @@ export async function withHelperContainer<T>(
     // This ignores the caller's signal, because the container must also be removed after an abort.
     await removeHelperContainer(engine, name);
   }
+}
+
+const NETWORK_COMMANDS_TIMEOUT_MS = 60_000;
+
+/**
+ * Runs `work` in the network namespace of a container, which the peer cannot enter itself. Only one call
+ * may run for a container at a time.
+ * @param imageOf the name of the container whose image has the programs
+ */
+export async function withNetworkOf(
+  engine: Engine,
+  { id, imageOf }: { id: string; imageOf: string },
+  work: (run: RunInHelper) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  const image = (await engine.container(imageOf, { signal }))?.imageId;
+  if (image === undefined)
+    throw new CoveyError('not-found', `Cannot start a helper, because container ${imageOf} does not exist.`);
+  const helper = { name: `covey-network-${id.slice(0, 12)}`, project: '', image, mounts: [], networkOf: id };
+  await withHelperContainer(
+    engine,
+    helper,
+    work,
+    AbortSignal.any([signal, AbortSignal.timeout(NETWORK_COMMANDS_TIMEOUT_MS)]),
+  );
 }

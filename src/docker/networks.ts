@@ -54,6 +54,16 @@ export interface ProjectNetwork {
   fixedRange: string | undefined;
 }
 
+/** An IPv4 subnet of a Docker network. */
+export interface NetworkSubnet {
+  network: string;
+  /** As `ADDRESS/PREFIX`. */
+  subnet: string;
+  /** On a bridge, this is the node's address. */
+  gateway: string;
+  isBridge: boolean;
+}
+
 /** Docker API calls on networks and published ports. Errors: as `Engine`. */
 export interface NetworkApi {
   networks(options?: DockerCallOptions): Promise<string[]>;
@@ -96,6 +106,7 @@ export interface NetworkApi {
   ): Promise<void>;
   /** Returns the host's address on a bridge network, or undefined if there is no such network. */
   gateway(network: string, options?: DockerCallOptions): Promise<string | undefined>;
+  subnets(options?: DockerCallOptions): Promise<NetworkSubnet[]>;
   /** Removes a network, unless running containers are attached to it. */
   removeNetwork(name: string, options?: DockerCallOptions): Promise<void>;
   /** Attaches a running or stopped container to a network. Succeeds if it is already attached. */
@@ -350,6 +361,19 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
       // Docker's name filter also matches substrings.
       return found.find(({ Name }) => Name === network)?.IPAM?.Config?.[0]?.Gateway;
     },
+
+    subnets: async (options) =>
+      (await list({}, options)).flatMap(({ Name, Driver, IPAM }) =>
+        (IPAM?.Config ?? [])
+          .filter(({ Subnet = '' }) => isIPv4(Subnet.split('/')[0] ?? ''))
+          // Older versions of Docker do not report the default gateway of a subnet that was requested.
+          .map(({ Subnet = '', Gateway }) => ({
+            network: Name,
+            subnet: Subnet,
+            gateway: Gateway || splitSubnet(Subnet).gateway,
+            isBridge: Driver === 'bridge',
+          })),
+      ),
 
     removeNetwork: (name, options) => remove(name, name, options, [404, IN_USE_STATUS]),
 

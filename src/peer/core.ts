@@ -4,7 +4,7 @@ import type { ClusterContext } from '../cluster/context.ts';
 import { withLastKnownRecords } from '../cluster/gate.ts';
 import type { NodeGossip } from '../cluster/node-gossip.ts';
 import { startLease } from '../cluster/node-lease.ts';
-import { cachedPeers, unsupportedNodesOf } from '../cluster/node-support.ts';
+import { cachedPeers, hasVersion, nodeVersionsOf, unsupportedNodesOf } from '../cluster/node-support.ts';
 import { type ClusterView, liveMemberNames, recordOf, type ViewSources } from '../cluster/view.ts';
 import type { NodeConfig } from '../config/load.ts';
 import type { Container } from '../docker/containers.ts';
@@ -145,7 +145,16 @@ export async function startCore(nodeConfig: NodeConfig, logger: Logger): Promise
   started.gossip = gossip;
   let sources: ViewSources | undefined;
   const nodeSettings = await openNodeSettings(nodeConfig, logger);
+  const olderNodes = createWatched<readonly string[]>([]);
+  watched.memory.subscribe(() => {
+    const names = nodeVersionsOf(cachedPeers(gossip))
+      .filter(({ name, version }) => name !== node && version !== '' && !hasVersion('0.6.0', version))
+      .map(({ name }) => name)
+      .sort();
+    if (names.join() !== olderNodes.get().join()) olderNodes.set(names);
+  });
   const proxies = await startProxies({
+    olderNodes,
     config,
     settings: nodeSettings.live,
     engine: docker,

@@ -24,6 +24,7 @@ import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
 import { haproxyLinksTo } from './links.ts';
 import { withPortRulesOf, withProtectionOf } from './protection.ts';
+import { publishedRoutesOf } from './published-routes.ts';
 import type { PartOrError } from './quarantine.ts';
 import { withReplacements } from './replacements.ts';
 import { addSharedHosts } from './shared-hosts.ts';
@@ -229,8 +230,17 @@ function cutoverFields(app: HaproxyApp, cutover: CutoverState): Partial<HaproxyA
 
 export function buildHaproxyApp(name: string, record: AppRecord, maintenance: boolean): HaproxyApp {
   const { master, ip, domains, haproxy } = record;
+  const published = [...new Set(publishedRoutesOf(record).flatMap(({ entry }) => entry ?? []))];
   const app = withPortRulesOf(
-    { name, master, ip, domains, maintenance, haproxy: readHaproxy(haproxy) },
+    {
+      name,
+      master,
+      ip,
+      domains,
+      maintenance,
+      haproxy: readHaproxy(haproxy),
+      ...(published.length > 0 && { published }),
+    },
     record,
   );
   // In maintenance, only the master responds.

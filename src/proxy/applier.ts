@@ -56,6 +56,8 @@ export interface NodeTlsSource {
   applied(): void;
 }
 
+type PortSettings = Pick<HaproxySettings, 'olderNodes' | 'publishedSource'>;
+
 export interface ApplierDeps {
   node: string;
   caddy: CaddyControl;
@@ -67,6 +69,8 @@ export interface ApplierDeps {
   goodParts: GoodPartsStore;
   /** If absent, the traffic between nodes is not encrypted. */
   nodeTls?: NodeTlsSource;
+  /** Prepares the node for the ports in a view, and returns the settings for them. Default: no settings. */
+  portSettings?: (view: ClusterView, signal: AbortSignal) => Promise<PortSettings>;
   /** If absent, no requests are diverted. */
   diversions?: Diversions;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */
@@ -293,6 +297,9 @@ export function createApplier(deps: ApplierDeps): Applier {
       good ??= await goodParts.load();
       const nodeTls = deps.nodeTls?.next(view.members);
       if (nodeTls !== haproxySettings.nodeTls) recreateRenderers({ nodeTls });
+      const ports = await deps.portSettings?.(view, signal);
+      if (ports && !isDeepStrictEqual({ ...haproxySettings, ...ports }, haproxySettings))
+        recreateRenderers(ports);
       if (diversions && !applied)
         good = { ...good, haproxy: withHeldState(good.haproxy, await diversions.divertedIds()) };
       if (deps.haproxyFailsToStart?.()) {

@@ -95,6 +95,7 @@ const storedSchema = z.object({
       links: z.array(z.object({ id: z.string(), port: z.int() })).optional(),
       replicas: z.record(z.string(), z.int()).optional(),
       portRules: z.array(z.object({ port: z.int(), from: z.array(z.string()) })).optional(),
+      published: z.array(z.string()).optional(),
       longer: z.number().optional(),
       spread: z
         .object({

@@ -44,5 +44,7 @@ export interface NodeProxies {
   outageCertificates: OutageCertificates;
   /** Reports whether HAProxy encrypts its traffic to the other nodes. */
   encryption(): Finding;
+  /** Reports whether the containers of published ports see their clients' addresses. */
+  clientAddresses(): Finding;
   close(): Promise<void>;
 }

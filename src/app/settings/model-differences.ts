@@ -1,4 +1,5 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { SUBSTITUTE_CLIENT_ADDRESS } from '../../render/haproxy/published-ports.ts';
 import { dependencyEntriesOf } from '../changes/model-changes.ts';
 import type { FileSource, ProjectModel, ProjectService } from '../compose/model.ts';
 import { isDockerSocket } from '../definition/advice.ts';
@@ -116,8 +117,9 @@ function networkDifferences(project: ChangedProject): SummaryDifference[] {
       ports.flatMap(({ service, reach }) =>
         reach === 'every-node' && !runsOnSeveralNodes(model.services[service] ?? {}) ? [service] : [],
       ),
-      (list) => `The open ports of ${list} see every client as Docker's gateway.`,
-      "Do not trust or ban by address there. To see the clients, bind the port to the master's address, or use the PROXY protocol. See docs/guides/publish-port.md.",
+      (list) =>
+        `The open ports of ${list} see IPv6 clients, containers and the nodes as ${SUBSTITUTE_CLIENT_ADDRESS}.`,
+      'Do not trust that address. Other clients keep their own.',
     ),
   ];
 }

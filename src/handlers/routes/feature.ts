@@ -1,24 +1,35 @@
 import { once } from 'node:events';
+import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { MAINTENANCE_PREFIX } from '../../app/keys.ts';
+import { parseRecord } from '../../app/record.ts';
+import { PEER_CONTAINER } from '../../docker/containers.ts';
+import { containerHostNames } from '../../engine/actions/drain.ts';
 import { proxySteps } from '../../engine/actions/table.ts';
 import { siteAccessSocket } from '../../proxy/caddy/access-subrequest.ts';
+import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
+import { proxyPathsOf } from '../../proxy/paths.ts';
 import type { AccessFeature } from '../access/index.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { ReleasesFeature } from '../releases/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import { bindAddressChecks } from './bind-addresses.ts';
 import { reconcileContainerNames } from './container-names.ts';
-import { cleanUpHolds } from './hold-cleanup.ts';
+import { cleanUpHolds, isInOperation } from './hold-cleanup.ts';
 import { maintenanceHandler, maintenanceProblemSource } from './maintenance.ts';
 import { nodeRenderHandler, renderHandler } from './render.ts';
 import { ROUTE_ACCESS_RULES } from './rules.ts';
 import { createSiteAccessCheck } from './site-protection/access-check.ts';
 import { serveSiteAccess } from './site-protection/access-server.ts';
+import { createClosedPorts } from './site-protection/closed-ports.ts';
 import { createExposedSitesCheck } from './site-protection/exposed-sites.ts';
+import { closeOutdatedConnections } from './site-protection/open-connections.ts';
 import { createOwnCallCheck } from './site-protection/own-calls.ts';
 import { protectHandler } from './site-protection/protect.ts';
 import { createSiteSignerLoader } from './site-protection/signing.ts';
 import { openSiteHandler } from './site-protection/single-sign-on.ts';
+
+/** How long the requests in flight get to finish after a rule has become narrower. */
+const REQUEST_GRACE_MS = 5_000;
 
 /**
  * Lets operations validate and switch routes, shows the proxy configuration, and cleans up holds. Also
@@ -61,6 +72,16 @@ export function routesFeature(
       listContainers: (project) => docker.containers({ project }),
     }),
   });
+  const closedPorts = createClosedPorts({
+    node,
+    state: config.state,
+    caddyContainer: config.caddyContainer,
+    view: watched.view.get,
+    containers: watched.containers.get,
+    changes: watched.apps,
+    isInOperation: (app, signal) => isInOperation({ kv, locks }, app, signal),
+    logger,
+  });
   return {
     rules: ROUTE_ACCESS_RULES,
     handlers: {
@@ -92,7 +113,38 @@ export function routesFeature(
         standIn: proxies.standIn,
       }),
     ],
+    // Every plan that starts a release on a node validates its record there first.
+    beforeStep: async (app, action, signal) => {
+      if (action.kind !== 'check') return;
+      await closedPorts.closeAhead(
+        { name: action.name, record: parseRecord(action.name, action.record) },
+        app,
+        signal,
+      );
+    },
     tasks: {
+      'closed ports': closedPorts.run,
+      'outdated connections': (signal) =>
+        closeOutdatedConnections(
+          {
+            engine: docker,
+            caddyContainer: config.caddyContainer,
+            peerContainer: PEER_CONTAINER,
+            master: createHaproxyCommand(proxyPathsOf(config).master),
+            closeIdle: (containers, until) =>
+              proxies.closeIdle(
+                containers.flatMap((each) => containerHostNames(each, CLUSTER_NETWORK)),
+                until,
+              ),
+            graceMs: REQUEST_GRACE_MS,
+            remembered: proxies.remembered,
+            routes: watched.routes,
+            isServed: () => proxies.progress().hasApplied && proxies.progress().behindSince === undefined,
+            addressLists: settings.addressLists.get,
+            logger,
+          },
+          signal,
+        ),
       'held requests': (signal) => cleanUpHolds({ kv, locks, logger }, signal),
       'container names': (signal) =>
         reconcileContainerNames(
@@ -114,6 +166,12 @@ export function routesFeature(
         hint: 'Run `docker logs covey-peer` to find the cause.',
         run: async () => proxies.encryption(),
       },
+      {
+        name: 'client addresses',
+        hint: 'Run `docker logs covey-peer` to find the cause.',
+        run: async () => proxies.clientAddresses(),
+      },
+      closedPorts.check,
       createExposedSitesCheck({ ...engine, compose, view: watched.view.get }),
     ],
   };

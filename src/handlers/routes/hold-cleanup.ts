@@ -17,6 +17,15 @@ export interface HoldCleanupDeps extends Pick<ClusterContext, 'logger' | 'kv'> {
   after?: number;
 }
 
+/** From an operation's first write to its last, the app is locked or has a journal. */
+export const isInOperation = async (
+  { kv, locks }: Pick<HoldCleanupDeps, 'kv' | 'locks'>,
+  app: string,
+  signal: AbortSignal,
+): Promise<boolean> =>
+  (await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true })) !== undefined ||
+  (await locks.holder(lockKey(app), signal)) !== undefined;
+
 /**
  * Removes holds that finished a while ago, and releases holds whose operation no longer exists. All
  * peers do this, which is safe because each write is a check-and-set. Runs until the signal aborts.
@@ -35,11 +44,6 @@ export async function cleanUpHolds(
     return since;
   };
 
-  /** From an operation's first write to its last, the app is locked or has a journal. */
-  const isAbandoned = async (app: string): Promise<boolean> =>
-    (await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true })) === undefined &&
-    (await locks.holder(lockKey(app), signal)) === undefined;
-
   const cleanUp = async (entry: KvEntry): Promise<void> => {
     const { key, value, modifyIndex } = entry;
     const hold = parseHold(value);
@@ -49,7 +53,7 @@ export async function cleanUpHolds(
       return;
     }
     const app = key.slice(HOLD_PREFIX.length);
-    if (!(await isAbandoned(app))) return;
+    if (await isInOperation({ kv, locks }, app, signal)) return;
     const state = nextState(hold);
     const written = await kv.cas(key, formatHold({ ...hold, state }), modifyIndex, signal);
     if (written !== undefined)

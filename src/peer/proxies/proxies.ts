@@ -10,11 +10,13 @@ import type { LiveSettings } from '../../config/live-settings.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers } from '../../consul/members.ts';
+import { PEER_CONTAINER } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { canonicalContainerName } from '../../engine/actions/container-names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
+import type { Watched } from '../../lib/watched.ts';
 import { createApplier } from '../../proxy/applier.ts';
 import { arrivalIdOf } from '../../proxy/arrival-probe.ts';
 import { haproxyBalance } from '../../proxy/balance.ts';
@@ -48,7 +50,9 @@ import { isPublicInEveryApp } from '../../proxy/protection.ts';
 import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
 import { linkIdInServerName } from '../../render/haproxy/links.ts';
+import { localNetworksMapPath } from '../../render/haproxy/published-ports.ts';
 import type { TlsKeys } from '../../rpc/tls.ts';
+import { createClientAddresses } from './client-addresses/client-addresses.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
 import { openNodeTlsNegotiation } from './node-tls.ts';
@@ -72,6 +76,8 @@ export async function startProxies(deps: {
   tls: TlsKeys | undefined;
   logger: Logger;
   signal: AbortSignal;
+  /** The names of the nodes that run the previous release. It is set only if they change. */
+  olderNodes: Pick<Watched<readonly string[]>, 'get' | 'subscribe'>;
   /** Receives all containers on the machine whenever one changes. */
   onContainers: (containers: readonly Container[]) => void;
   /** Receives the records that this node now uses, either from Consul or from its stored copy. */
@@ -146,8 +152,20 @@ export async function startProxies(deps: {
   const haproxyFailsToStart = () =>
     isHaproxyFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
   const nodeTls = await openNodeTlsNegotiation({ ...deps, node: config.node, state: config.state });
+  const clientAddresses = createClientAddresses({
+    engine,
+    haproxyContainer: config.haproxyContainer,
+    peerContainer: PEER_CONTAINER,
+    runtime: createHaproxyCommand(paths.haproxy.socket),
+    mapPath: localNetworksMapPath(paths.haproxy),
+    logger,
+  });
   const applier = createApplier({
     nodeTls,
+    portSettings: async (next, until) => ({
+      olderNodes: deps.olderNodes.get(),
+      publishedSource: await clientAddresses.prepare(next, until),
+    }),
     haproxyFailsToStart,
     node: config.node,
     caddy,
@@ -227,6 +245,8 @@ export async function startProxies(deps: {
   );
 
   const negotiating = nodeTls.run(routes.refresh, signal);
+  const routingReplies = clientAddresses.run(routes.refresh, signal);
+  deps.olderNodes.subscribe(routes.refresh);
 
   const firstView = Promise.withResolvers<void>();
   let hasLiveRecords = false;
@@ -259,17 +279,22 @@ export async function startProxies(deps: {
         logger.error({ hint }, "HAProxy does not start. Retrying without the apps' HAPROXY sections.");
         routes.reapply();
       }
+      clientAddresses.setContainers(containers);
       routes.containers(containers);
       deps.onContainers(containers);
     },
     () => routes.reapply(),
   );
-  const dnsServer = await serveContainerDns(DNS_ADDRESS, (name) => {
-    const link = linkIdInServerName(name);
-    return link
-      ? resolveLinkServer(link, linkAddresses, view())
-      : resolveContainerName(name, addresses, view());
-  });
+  const dnsServer = await serveContainerDns(
+    DNS_ADDRESS,
+    (name) => {
+      const link = linkIdInServerName(name);
+      return link
+        ? resolveLinkServer(link, linkAddresses, view())
+        : resolveContainerName(name, addresses, view());
+    },
+    clientAddresses.reachableAddress,
+  );
 
   const current = (): ClusterView => {
     const now = view();
@@ -290,6 +315,7 @@ export async function startProxies(deps: {
     orders,
     outageCertificates,
     encryption: nodeTls.finding,
+    clientAddresses: clientAddresses.finding,
     waitForView: async (until) => {
       const aborted = Promise.withResolvers<void>();
       until.addEventListener('abort', () => aborted.resolve(), { once: true });
@@ -321,7 +347,7 @@ export async function startProxies(deps: {
       },
     },
     close: async () => {
-      await Promise.allSettled([following, watching, refreshing, negotiating]);
+      await Promise.allSettled([following, watching, refreshing, negotiating, routingReplies]);
       await dnsServer.close();
       await holdServer.close();
       await permissionServer.close();

@@ -22,15 +22,20 @@ export type DnsLookup = (name: string) => readonly string[] | 'none' | 'unknown'
  * Serves DNS for container names to HAProxy, over UDP on the loopback interface. HAProxy runs in
  * the host network and cannot use Docker's resolver. `unknown` results in SERVFAIL, which makes
  * HAProxy keep its previous addresses.
+ * @param reachableAddress may select another address of the same container
  * @throws CoveyError `unavailable` if the port is in use
  */
 export async function serveContainerDns(
   listen: { host: string; port: number },
   lookup: DnsLookup,
+  reachableAddress: (address: string) => string = (address) => address,
 ): Promise<{ port: number; close(): Promise<void> }> {
   const socket = createSocket('udp4');
   socket.on('message', (message, from) => {
-    const reply = buildReply(message, lookup);
+    const reply = buildReply(message, (name) => {
+      const found = lookup(name);
+      return typeof found === 'object' ? found.map(reachableAddress) : found;
+    });
     // HAProxy retries after an unsent reply as after a lost one. Without a callback, a send error
     // would crash the peer.
     if (reply) socket.send(reply, from.port, from.address, () => undefined);

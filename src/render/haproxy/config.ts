@@ -13,22 +13,28 @@ import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } 
 import { type HaproxyLink, linkSections } from './links.ts';
 import { tunnelSections } from './node-tls.ts';
 import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
-import { createPortAccess, type PortRule, portTunnelRules } from './port-access.ts';
-import { portChannelSections, tunneledServers } from './port-tunnels.ts';
+import { createPortAccess, portTunnelRules } from './port-access.ts';
+import { type AppPorts, isProtectedPort, isPublishedBackend } from './port-scope.ts';
+import {
+  guardedChannelSections,
+  portChannelSections,
+  relaySectionsOf,
+  tunneledServers,
+} from './port-tunnels.ts';
+import { publishedSourceLines } from './published-ports.ts';
 import { rerouteSections } from './reroute.ts';
 import type { HaproxyDefinition } from './sections.ts';
 import { type HaproxySettings, haproxyDefaults } from './settings.ts';
 import { entryNodesOf } from './shared-hosts.ts';
 
 /** The input for an app's part of haproxy.cfg. It is stored in `good-parts.json`. */
-export interface HaproxyApp extends RoutedApp, HaproxyHold {
+export interface HaproxyApp extends RoutedApp, HaproxyHold, AppPorts {
   /** The address of the master, from the record. */
   readonly ip: string;
   /**
    * In maintenance mode, the app's HAPROXY sections are omitted but its domains are still routed.
    */
   readonly maintenance: boolean;
-  readonly haproxy?: HaproxyDefinition;
   /**
    * Whether requests for its sites on this node are held or forwarded instead of reaching its
    * containers.
@@ -45,8 +51,6 @@ export interface HaproxyApp extends RoutedApp, HaproxyHold {
   readonly ports?: HoldGateState;
   /** The links of other apps that lead to this one. They are held like its ports. */
   readonly links?: readonly HaproxyLink[];
-  /** The ports that admit only some clients. */
-  readonly portRules?: readonly PortRule[] | undefined;
   /** After a rename: backend -> the former app and backend name, which determine its exit. */
   readonly exitKeys?: Readonly<Record<string, string>>;
   /**
@@ -108,6 +112,14 @@ export function renderHaproxy(input: HaproxyInput): string {
       .toSorted((a, b) => compareCodeUnits(a.key, b.key))
       .map((key) => renderHaproxySwarm(key, settings)),
   ].filter(hasContent);
+  const self = members.find(({ name }) => name === input.node) ?? { name: input.node, address: '127.0.0.1' };
+  const guarded = apps.flatMap((app) => guardedChannelSections(app, self, settings));
+  const channels = [...parts.flatMap((each) => each.channels ?? []), ...guarded];
+  const plainChannels = {
+    links: apps.some(({ links }) => links),
+    ports: guarded.length > 0,
+    nodes: members.map(({ address }) => address),
+  };
   const otherNodes = members.map(({ name }) => name).filter((name) => name !== input.node);
   const hasWildcards = [...apps, ...(input.swarm ?? [])].some(({ domains }) => domains.some(isWildcardHost));
   const balanced = [...apps, ...entryNodesOf(apps).values()]
@@ -128,11 +140,11 @@ export function renderHaproxy(input: HaproxyInput): string {
       parts.flatMap((part) => part.httpsRules),
       balanced,
       hasWildcards,
-      apps.some(({ links }) => links),
+      plainChannels,
     ),
     ...(apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
-    ...tunnelSections(settings, portTunnelRules(apps, accessContext)),
-    ...new Set(parts.flatMap(({ channels = [] }) => channels.map(({ text }) => text))),
+    ...tunnelSections(settings, portTunnelRules(apps, accessContext), plainChannels),
+    ...new Map(channels.map(({ name, text }) => [name, text])).values(),
     ...members.flatMap((member) => nodeSections(member, input.node, settings)),
     ...rerouteSections(otherNodes, settings),
     ...balanced.flatMap((app) => balanceSections(app, members, input.node, settings)),
@@ -180,7 +192,14 @@ export function renderHaproxyApp(
             `${formatHaproxyHost(each.address, each.name)}:${peer_port}`,
           ])
         : [],
-    tunnel: (server) => tunneledServers(app, server, settings),
+    source: (key, backend) =>
+      isPublishedBackend(app, key, backend)
+        ? publishedSourceLines(
+            { isMaster: app.master === node, isProtected: isProtectedPort(app, backend.peer_port ?? 0) },
+            settings,
+          )
+        : undefined,
+    tunnel: (server) => tunneledServers(app, server, node, settings),
     ...(ports && {
       port: (backend) =>
         heldPortSections(backend, { app: name, ports, exitKey: app.exitKeys?.[backend.name] }, settings),
@@ -190,7 +209,11 @@ export function renderHaproxyApp(
   const parts = channels.length > 0 ? { ...own, channels } : own;
   const holds =
     app.waits === undefined && app.passesTo === undefined ? [] : holdSections(name, app, settings);
-  return { ...parts, sections: [...parts.sections, ...linkSections(app, node, settings), ...holds] };
+  const relays = app.maintenance ? [] : relaySectionsOf(app, node, settings);
+  return {
+    ...parts,
+    sections: [...parts.sections, ...relays, ...linkSections(app, node, settings), ...holds],
+  };
 }
 
 /** Renders one swarm key's part of haproxy.cfg. Throws like `renderHaproxyParts`. */

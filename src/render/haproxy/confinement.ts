@@ -1,6 +1,6 @@
 // The checks for the HAPROXY of a tenant or a preview.
 import { parseHaproxy } from './definition.ts';
-import { boundPortRanges } from './port-access.ts';
+import { boundPortRanges } from './port-scope.ts';
 import { isBuiltInFrontend } from './sections.ts';
 
 /**

@@ -9,7 +9,8 @@ import {
   httpsNodeAuthentication,
   NODE_PORT_LISTENER_ID,
   NODE_TLS_LISTENER_ID,
-  plainLinkRules,
+  type PlainChannels,
+  plainChannelRules,
   tunnelBackendRules,
 } from './node-tls.ts';
 import { OUTAGE_ERROR_LINES } from './outage.ts';
@@ -182,7 +183,6 @@ export function httpInFrontend(
  * Renders the built-in HTTPS frontend.
  * @param balanced the apps that run on several nodes
  * @param hasWildcards whether the domain map has any wildcard
- * @param hasLinks whether any app is the target of a link
  */
 export function httpsInFrontend(
   settings: HaproxySettings,
@@ -190,11 +190,11 @@ export function httpsInFrontend(
   rules: readonly string[],
   balanced: readonly BalancedApp[] = [],
   hasWildcards = false,
-  hasLinks = false,
+  channels: PlainChannels = {},
 ): string {
   const { ports, paths, ipv6 } = settings;
   const perHost = hostBackendRules(balanced);
-  const links = hasLinks ? plainLinkRules(settings) : { before: [], rules: [] };
+  const plain = plainChannelRules(settings, channels);
   return formatHaproxySection('frontend https-in', [
     'mode tcp',
     UNLIMITED_MAXCONN,
@@ -203,7 +203,7 @@ export function httpsInFrontend(
     'option socket-stats',
     'option tcplog',
     ...proxyProtocol(settings),
-    ...httpsNodeAuthentication(settings, links.before),
+    ...httpsNodeAuthentication(settings, plain.before),
     'tcp-request inspect-delay 5s',
     `tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(${paths.domainMap}) if { req.ssl_hello_type 1 }`,
     ...(hasWildcards ? wildcardLookup('tcp-request content', 'req.ssl_sni,lower', paths.domainMap) : []),
@@ -213,7 +213,7 @@ export function httpsInFrontend(
     `tcp-request content reject if ${wouldLoop(node)}`,
     'tcp-request content accept if { req.ssl_hello_type 1 }',
     ...tunnelBackendRules(settings),
-    ...links.rules,
+    ...plain.rules,
     ...perHost.rules,
     ...backendRules('https', rules, hasWildcards),
   ]);

@@ -16,7 +16,7 @@ const IS_NODE_PORT = `{ so_id ${NODE_PORT_LISTENER_ID} }`;
 const ALPN_PREFIX = 'covey-';
 const IS_TUNNEL = `{ var(txn.alpn) -m beg ${ALPN_PREFIX} }`;
 
-/** The PROXY protocol field that passes the channel of an app's port to its TLS listener. */
+/** The PROXY protocol field that passes the channel of an app's port to its listener. */
 const CHANNEL_TLV = 0xe6;
 
 /** The names of the files next to the domain map. No app's configuration may refer to them. */
@@ -89,13 +89,13 @@ export function httpNodeAuthentication(settings: HaproxySettings, isHealthCheck:
 }
 
 /** Returns the first rules of the built-in HTTPS frontend, which authenticate other nodes. */
-export function httpsNodeAuthentication(settings: HaproxySettings, linkRules: readonly string[]): string[] {
+export function httpsNodeAuthentication(settings: HaproxySettings, plainRules: readonly string[]): string[] {
   const { nodeTls } = settings;
   if (nodeTls === undefined)
-    return [...requireNodeSecret(settings, 'tcp-request session reject', IS_NODE_PORT), ...linkRules];
+    return [...requireNodeSecret(settings, 'tcp-request session reject', IS_NODE_PORT), ...plainRules];
   return [
     ...tlsListener(settings, 'https'),
-    ...linkRules,
+    ...plainRules,
     `tcp-request content set-var(txn.alpn) req.ssl_alpn if ${IS_NODE_PORT} { req.ssl_alpn -m found }`,
     `tcp-request content accept if ${IS_TUNNEL}`,
     ...(nodeTls.isRequired
@@ -120,21 +120,52 @@ const LINK_TLV = 0xe7;
 export const plainLinkServerOptions = (id: string, settings: HaproxySettings): string =>
   `${nodeServerOptions(settings)} set-proxy-v2-tlv-fmt(${LINK_TLV}) ${id}`;
 
+/** Returns the options of a server that is the channel of a port, on a node to which this one cannot encrypt. */
+export const plainChannelServerOptions = (channel: string, settings: HaproxySettings): string =>
+  `${nodeServerOptions(settings)} set-proxy-v2-tlv-fmt(${CHANNEL_TLV}) ${channel}`;
+
+const PLAIN_PORT_BACKEND = 'plain-port';
+
+/** The kinds of channels that other nodes may open to this one without encryption. */
+export interface PlainChannels {
+  readonly links?: boolean;
+  /** Published and protected ports. */
+  readonly ports?: boolean;
+  /** The addresses of all nodes. */
+  readonly nodes?: readonly string[];
+}
+
 /**
- * Returns the rules of the built-in HTTPS frontend that accept links without encryption, while the node
+ * Returns the rules of the built-in HTTPS frontend that accept channels without encryption, while the node
  * accepts any such traffic. They come before the rules that wait for data, because a server may speak first.
  */
-export function plainLinkRules({ nodeTls, proof }: HaproxySettings): { before: string[]; rules: string[] } {
+export function plainChannelRules(
+  { nodeTls, proof }: HaproxySettings,
+  { links, ports, nodes = [] }: PlainChannels,
+): { before: string[]; rules: string[] } {
   if (nodeTls?.isRequired) return { before: [], rules: [] };
-  const isLink = '{ var(sess.link) -m found }';
-  const before = [
-    `tcp-request session set-var(sess.link) fc_pp_tlv(${LINK_TLV}) if ${IS_NODE_PORT}`,
-    ...requireNodeSecret({ proof }, 'tcp-request session reject', isLink),
-    `tcp-request content accept if ${isLink}`,
-  ];
+  const kinds = [
+    ...(links ? [['link', LINK_TLV, portChannelBackend(linkChannel('%[var(sess.link)]'))] as const] : []),
+    ...(ports ? [['channel', CHANNEL_TLV, PLAIN_PORT_BACKEND] as const] : []),
+  ].map(([name, field, backend]) => ({ name, field, backend, isSet: `{ var(sess.${name}) -m found }` }));
+  // Without the secret, anyone could claim the address of a client that a port admits.
+  const isNodeRequired = ports && !proof?.isRequired;
   return {
-    before,
-    rules: [`use_backend ${portChannelBackend(linkChannel('%[var(sess.link)]'))} if ${isLink}`],
+    before: [
+      ...(isNodeRequired ? nodes : []).map(
+        (address) =>
+          `tcp-request connection set-var(sess.is_node) bool(1) if ${IS_NODE_PORT} { src ${address} }`,
+      ),
+      ...kinds.flatMap(({ name, field, isSet }) => [
+        `tcp-request session set-var(sess.${name}) fc_pp_tlv(${field}) if ${IS_NODE_PORT}`,
+        ...requireNodeSecret({ proof }, 'tcp-request session reject', isSet),
+      ]),
+      ...(isNodeRequired
+        ? ['tcp-request session reject if { var(sess.channel) -m found } !{ var(sess.is_node) -m found }']
+        : []),
+      ...kinds.map(({ isSet }) => `tcp-request content accept if ${isSet}`),
+    ],
+    rules: kinds.map(({ backend, isSet }) => `use_backend ${backend} if ${isSet}`),
   };
 }
 
@@ -143,26 +174,40 @@ export const isPortChannel = (port: number): string =>
   `{ fc_pp_tlv(${CHANNEL_TLV}) -m str port-${port} port-${port}-send-proxy port-${port}-send-proxy-v2 }`;
 
 /**
- * Renders the backends that lead to the TLS listeners, and the listener for the ports of apps.
- * @param portRules further lines of that listener
+ * Renders the backends that lead to the TLS listeners, and the frontend for the ports of apps.
+ * @param portRules further lines of that frontend
  */
-export function tunnelSections(settings: HaproxySettings, portRules: readonly string[] = []): string[] {
-  if (settings.nodeTls === undefined) return [];
-  const backend = (kind: Scheme | 'port', options = '') =>
-    formatHaproxySection(`backend tunnel-${kind}`, [
-      'mode tcp',
-      `server tls ${tunnelSocket(settings, kind)} send-proxy-v2 ${options}`,
-    ]);
+export function tunnelSections(
+  settings: HaproxySettings,
+  portRules: readonly string[],
+  { ports: hasPlainPorts }: PlainChannels,
+): string[] {
+  const { nodeTls, paths } = settings;
+  if (nodeTls === undefined && !hasPlainPorts) return [];
+  const backend = (name: string, server: string, options = '') =>
+    formatHaproxySection(`backend ${name}`, ['mode tcp', `server ${server} send-proxy-v2 ${options}`]);
+  const tlsBackend = (kind: Scheme | 'port', options = '') =>
+    backend(`tunnel-${kind}`, `tls ${tunnelSocket(settings, kind)}`, options);
+  const sendChannel = (sample: string) => `set-proxy-v2-tlv-fmt(${CHANNEL_TLV}) %[${sample}]`;
+  const plainSocket = `unix@${paths.run}/${PLAIN_PORT_BACKEND}.sock`;
   return [
-    backend('http'),
-    backend('https'),
-    backend('port', `set-proxy-v2-tlv-fmt(${CHANNEL_TLV}) %[var(txn.alpn),bytes(${ALPN_PREFIX.length})]`),
+    ...(nodeTls
+      ? [
+          tlsBackend('http'),
+          tlsBackend('https'),
+          tlsBackend('port', sendChannel(`var(txn.alpn),bytes(${ALPN_PREFIX.length})`)),
+        ]
+      : []),
+    ...(hasPlainPorts
+      ? [backend(PLAIN_PORT_BACKEND, `plain ${plainSocket}`, sendChannel('var(sess.channel)'))]
+      : []),
     formatHaproxySection(`frontend ${frontendFor('tunnel-port')}`, [
       // A renewal changes this line, which causes a reload.
-      `description certificate ${settings.nodeTls.digest}`,
+      ...(nodeTls ? [`description certificate ${nodeTls.digest}`] : []),
       'mode tcp',
       UNLIMITED_MAXCONN,
-      ...tlsListener(settings, 'port'),
+      ...(nodeTls ? tlsListener(settings, 'port') : []),
+      ...(hasPlainPorts ? [`bind ${plainSocket} mode 600 accept-proxy`] : []),
       ...portRules,
       `use_backend ${portChannelBackend(`%[fc_pp_tlv(${CHANNEL_TLV})]`)}`,
     ]),

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { CoveyError } from '../../lib/errors.ts';
 import { bindsForIPv6, toleratingMissingAddress } from './binds.ts';
+import type { SourceLines } from './published-ports.ts';
 import {
   backendName,
   frontendBinds,
@@ -31,6 +32,8 @@ export interface HaproxyPartOwner {
    * used.
    */
   readonly nodeTargets?: (backend: HaproxyBackend) => readonly (readonly [name: string, target: string])[];
+  /** Returns the lines that set the source address of a backend's connections. Default: none. */
+  readonly source?: (key: string, backend: HaproxyBackend) => SourceLines | undefined;
   /** Returns the lines that replace a server line to encrypt its traffic. Default: that line. */
   readonly tunnel?: (server: {
     key: string;
@@ -49,7 +52,7 @@ export interface HaproxyPartOwner {
 export interface PortBackend {
   readonly name: string;
   readonly mode: string;
-  /** covey's lines for selecting a server and for its failure. `options` come later and override them. */
+  /** covey's lines for connecting to a server and for its failure. `options` come later and override them. */
   readonly choice: readonly string[];
   /** The lines before the server lines. */
   readonly options: readonly string[];
@@ -114,13 +117,17 @@ export function renderHaproxyParts(owner: HaproxyPartOwner): HaproxyParts {
       );
     backends.forEach((backend, index) => {
       const mode = modeOf(key, frontend);
-      const servers = serversOf(backend, owner, isBuiltInFrontend(key));
+      const source = owner.source?.(key, backend);
+      const servers = serversOf(backend, owner, isBuiltInFrontend(key)).map((line) =>
+        join(line, source?.serverOption),
+      );
       const port: PortBackend = {
         name: names[index] ?? '',
         mode,
         choice: [
           ...sessionShutdownLinesFor(mode, [...(backend.options ?? []), ...servers]),
           ...(servers.length > 1 ? MULTI_SERVER_LINES : []),
+          ...(source?.rules ?? []),
         ],
         options: [...(mode === 'http' ? [ABORT_ON_CLOSE_OPTION] : []), ...(backend.options ?? [])],
         servers: servers.flatMap((line) => owner.tunnel?.({ key, backend, mode, line }) ?? line),

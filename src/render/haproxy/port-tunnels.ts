@@ -1,7 +1,15 @@
 import { createHash } from 'node:crypto';
-import { encryptsTo, FORCE_HTTP1, portChannelBackend, tunnelServerOptions } from './node-tls.ts';
+import {
+  encryptsTo,
+  FORCE_HTTP1,
+  plainChannelServerOptions,
+  portChannelBackend,
+  tunnelServerOptions,
+} from './node-tls.ts';
 import { formatHaproxyHost, formatHaproxySection, type HaproxySection } from './parts.ts';
-import { backendName, type HaproxyBackend, type HaproxyDefinition, isBuiltInFrontend } from './sections.ts';
+import { portRelaySections, relayedServerLine } from './port-relays.ts';
+import { type AppPorts, isProtectedPort, isPublishedBackend } from './port-scope.ts';
+import { backendName, type HaproxyBackend, isBuiltInFrontend, serverOptionWords } from './sections.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /** The server options that mean the same in an encrypted connection. */
@@ -21,10 +29,9 @@ interface NodeAddress {
 }
 
 /** The parts of an app that determine its tunnels. */
-export interface TunneledApp {
+export interface TunneledApp extends AppPorts {
   readonly master: string;
   readonly ip: string;
-  readonly haproxy?: HaproxyDefinition;
   readonly spread?: { readonly containers: readonly string[]; readonly nodes: readonly NodeAddress[] };
 }
 
@@ -47,9 +54,8 @@ function tunnelOf(
   backend: HaproxyBackend,
   { ports }: HaproxySettings,
 ): Tunnel | undefined {
-  const { server_option = '', options = [], peer_port: port, ct = '' } = backend;
-  const defaults = options.flatMap((line) => /^\s*default-server\s(.*)$/.exec(line)?.[1] ?? []);
-  const words: string[] = [...defaults, server_option].join(' ').match(/\S+/g) ?? [];
+  const { options = [], peer_port: port, ct = '' } = backend;
+  const words = serverOptionWords(backend);
   const isChecked = isBuiltInFrontend(key) || words.includes('check');
   if (!SUPPORTED[isChecked ? 'checked' : 'unchecked'].test([...words, ''].join(' '))) return undefined;
   if (isChecked && options.some((line) => /^\s*use-server\s/.test(line))) return undefined;
@@ -67,7 +73,7 @@ function tunnelOf(
   return { channel, redispatchChannel, sendProxy, isChecked, hasProto: words.includes('proto') };
 }
 
-/** Whether other nodes connect to `peer_port` themselves, for the backend's traffic or its health checks. */
+/** Whether a channel's server cannot carry both the backend's traffic and its health checks. */
 export const connectsDirectly = (
   app: TunneledApp,
   key: string,
@@ -78,29 +84,117 @@ export const connectsDirectly = (
 const tunnelAddress = ({ name, address }: NodeAddress, { ports }: HaproxySettings): string =>
   `${formatHaproxyHost(address, name)}:${ports.peerHttps}`;
 
+/** The source address with which a channel connects to a protected port. Containers cannot use it. */
+export const ADMITTED_SOURCE = '127.88.99.1';
+
+/** Returns why the master needs to receive a backend's connections through a channel, if it does. */
+function guardOf(app: TunneledApp, key: string, backend: HaproxyBackend) {
+  const { peer_port: port = 0, ct = '' } = backend;
+  if (app.spread?.containers.includes(ct)) return undefined;
+  // Rules that HAPROXY adds to the frontend expect other nodes to connect over TCP.
+  if (isPublishedBackend(app, key, backend) && !app.haproxy?.[key]?.frontend?.options) return 'published';
+  return isProtectedPort(app, port) ? 'protected' : undefined;
+}
+
+const backendsOf = ({ haproxy = {} }: TunneledApp) =>
+  Object.entries(haproxy).flatMap(([key, { backends }]) => backends.map((backend) => ({ key, backend })));
+
+/** Whether this node forwards a backend's connections to the master through a channel, even without TLS. */
+const needsChannel = (
+  app: TunneledApp,
+  key: string,
+  backend: HaproxyBackend,
+  node: string,
+  { olderNodes }: HaproxySettings,
+) => app.master !== node && !olderNodes?.includes(app.master) && guardOf(app, key, backend) !== undefined;
+
+const channelServerOptions = (node: string, channel: string, settings: HaproxySettings): string =>
+  encryptsTo(settings, node)
+    ? tunnelServerOptions(node, channel, settings)
+    : plainChannelServerOptions(channel, settings);
+
 /**
  * Returns the lines that replace a backend's server line if it leads to another node. A server with
  * health checks stays without traffic, because the checks may use another port and their own TLS.
+ * @param self the node being rendered
  */
 export function tunneledServers(
   app: TunneledApp,
   { key, backend, mode, line }: { key: string; backend: HaproxyBackend; mode: string; line: string },
+  self: string,
   settings: HaproxySettings,
 ): string[] {
   const [, name = '', , ...options] = line.split(' ');
-  const tunnel = encryptsTo(settings, name) && tunnelOf(app, key, backend, settings);
-  if (!tunnel) return [line];
+  const isGuarded = needsChannel(app, key, backend, self, settings);
+  const direct = () => (isGuarded ? relayedServerLine(app, backend, settings) : line);
+  const tunnel = (isGuarded || encryptsTo(settings, name)) && tunnelOf(app, key, backend, settings);
+  if (!tunnel) return [direct()];
   const node = app.spread?.nodes.find((each) => each.name === name) ?? { name, address: app.ip };
   const ownMode = backend.options?.flatMap((option) => /^\s*mode\s+(\w+)/.exec(option)?.[1] ?? []).at(-1);
   const server = [
     tunnelAddress(node, settings),
     ...options,
-    tunnelServerOptions(name, tunnel.redispatchChannel ?? tunnel.channel, settings),
+    channelServerOptions(name, tunnel.redispatchChannel ?? tunnel.channel, settings),
     ...((ownMode ?? mode) === 'http' && !tunnel.hasProto ? [FORCE_HTTP1] : []),
   ].join(' ');
   return tunnel.isChecked
-    ? [`${line} weight 0`, `server ${name}:tls ${server} no-check track ${name}`]
+    ? [`${direct()} weight 0`, `server ${name}:tls ${server} no-check track ${name}`]
     : [`server ${name} ${server}`];
+}
+
+/** Renders the relays to which `tunneledServers` leads. */
+export function relaySectionsOf(app: TunneledApp, self: string, settings: HaproxySettings): HaproxySection[] {
+  const ports = backendsOf(app)
+    .filter(
+      ({ key, backend }) =>
+        needsChannel(app, key, backend, self, settings) && connectsDirectly(app, key, backend, settings),
+    )
+    .map(({ backend }) => backend.peer_port ?? 0);
+  return [...new Set(ports)].flatMap((port) => {
+    const address = tunnelAddress({ name: app.master, address: app.ip }, settings);
+    const server = `${address} ${channelServerOptions(app.master, `port-${port}`, settings)}`;
+    return portRelaySections(app, port, server, settings);
+  });
+}
+
+const publishedPortSocket = (port: number | undefined, { paths }: HaproxySettings): string =>
+  `unix@${paths.run}/port-${port}.sock`;
+
+/** Returns the `bind` lines at which the frontend of a published port receives clients from its channel. */
+export const publishedPortBinds = (app: TunneledApp, key: string, settings: HaproxySettings): string[] =>
+  (app.haproxy?.[key]?.backends ?? [])
+    .filter((backend) => guardOf(app, key, backend) === 'published')
+    .map(({ peer_port: port }) => `bind ${publishedPortSocket(port, settings)} mode 600 accept-proxy`);
+
+function channelSection(channel: string, lines: readonly string[]): HaproxySection {
+  const name = portChannelBackend(channel);
+  return { kind: 'backend', name, text: formatHaproxySection(`backend ${name}`, ['mode tcp', ...lines]) };
+}
+
+/**
+ * Renders the channels of an app's published and protected ports. They exist even without TLS, and take
+ * precedence over the `portChannelSections` with the same name.
+ */
+export function guardedChannelSections(
+  app: TunneledApp,
+  self: NodeAddress,
+  settings: HaproxySettings,
+): HaproxySection[] {
+  return backendsOf(app).flatMap(({ key, backend }) => {
+    const { peer_port: port } = backend;
+    const guard = guardOf(app, key, backend);
+    if (guard === undefined) return [];
+    if (guard === 'published')
+      return channelSection(`port-${port}`, [
+        `server :local ${publishedPortSocket(port, settings)} send-proxy-v2`,
+      ]);
+    const server = `server :local ${formatHaproxyHost(self.address, self.name)}:${port} source ${ADMITTED_SOURCE}`;
+    const { channel = '', sendProxy } = tunnelOf(app, key, backend, settings) ?? {};
+    return [
+      channelSection(`port-${port}`, [server]),
+      ...(sendProxy ? [channelSection(channel, [`${server} ${sendProxy}`])] : []),
+    ];
+  });
 }
 
 /**
@@ -115,10 +209,6 @@ export function portChannelSections(
 ): HaproxySection[] {
   const { nodeTls } = settings;
   if (nodeTls === undefined) return [];
-  const section = (channel: string, lines: readonly string[]): HaproxySection => {
-    const name = portChannelBackend(channel);
-    return { kind: 'backend', name, text: formatHaproxySection(`backend ${name}`, ['mode tcp', ...lines]) };
-  };
   const sectionsOf = (key: string, backend: HaproxyBackend): HaproxySection[] => {
     const tunnel = tunnelOf(app, key, backend, settings);
     if (!tunnel?.channel.startsWith('port-')) return [];
@@ -126,7 +216,7 @@ export function portChannelSections(
     const direct = ({ name, address }: NodeAddress) =>
       `${formatHaproxyHost(address, name)}:${backend.peer_port} ${sendProxy}`;
     const local = `server :local ${direct(nodeTls.self)}`;
-    if (redispatchChannel === undefined) return [section(channel, [local])];
+    if (redispatchChannel === undefined) return [channelSection(channel, [local])];
     // The sender's connection has succeeded, so only this node can retry it on another one.
     const others = (app.spread?.nodes ?? [])
       .filter(({ name }) => hasServers && name !== nodeTls.self.name)
@@ -143,9 +233,10 @@ export function portChannelSections(
       'timeout connect 1s',
       'retries 5',
     ];
-    return [section(channel, [local]), section(redispatchChannel, [...redispatch, local, ...others])];
+    return [
+      channelSection(channel, [local]),
+      channelSection(redispatchChannel, [...redispatch, local, ...others]),
+    ];
   };
-  return Object.entries(app.haproxy ?? {}).flatMap(([key, { backends }]) =>
-    backends.flatMap((backend) => sectionsOf(key, backend)),
-  );
+  return backendsOf(app).flatMap(({ key, backend }) => sectionsOf(key, backend));
 }

@@ -64,6 +64,12 @@ export function frontendBinds({ bind = [], options = [] }: Partial<HaproxyFronte
   return [...bind, ...options.flatMap((option) => /^\s*bind\s+(.*)$/.exec(option)?.[1] ?? [])];
 }
 
+/** Returns the words of a backend's `default-server` lines and of its `server_option`. */
+export function serverOptionWords({ server_option = '', options = [] }: HaproxyBackend): string[] {
+  const defaults = options.flatMap((line) => /^\s*default-server\s(.*)$/.exec(line)?.[1] ?? []);
+  return [...defaults, server_option].join(' ').match(/\S+/g) ?? [];
+}
+
 /** Returns the name of the frontend that leads to one of covey's backends. HAProxy 3.3 rejects equal names. */
 export const frontendFor = (backend: string): string => `${backend}-in`;
 

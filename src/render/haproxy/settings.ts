@@ -49,6 +49,13 @@ export interface HaproxySettings {
   readonly proof?: ProxyNodeSecret | undefined;
   /** Absent if the node has no certificate. */
   readonly nodeTls?: HaproxyNodeTls | undefined;
+  /** The other nodes that run version 0.5.0. They have no channels without encryption. */
+  readonly olderNodes?: readonly string[] | undefined;
+  /**
+   * The source addresses that this node's kernel can route back from the container of a published port:
+   * those of all clients, or only `SUBSTITUTE_CLIENT_ADDRESS`. If absent, the source is Docker's gateway.
+   */
+  readonly publishedSource?: 'client' | 'substitute' | undefined;
   readonly ports: {
     readonly http: number;
     readonly https: number;

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -7,12 +8,15 @@ import { images } from '../../../lab/settings.ts';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { NO_PASSWORD } from '../../../src/app/protection.ts';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { createSiteAccessCheck } from '../../../src/handlers/routes/site-protection/access-check.ts';
 import { serveSiteAccess } from '../../../src/handlers/routes/site-protection/access-server.ts';
+import { closeOutdatedConnections } from '../../../src/handlers/routes/site-protection/open-connections.ts';
 import { hashSitePassword } from '../../../src/handlers/routes/site-protection/passwords.ts';
 import { CHECK_PROOF_HEADER, checkProofFor } from '../../../src/lib/check-proof.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
+import { createWatched } from '../../../src/lib/watched.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { siteAccessSocket } from '../../../src/proxy/caddy/access-subrequest.ts';
 import { createDiversions } from '../../../src/proxy/cutover/diversions.ts';
@@ -23,7 +27,7 @@ import { dockerGateway } from '../../support/gateway.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
 import { requiredNodeTls } from '../../support/node-tls.ts';
-import { type Scheme, visitAt } from './direct-client.ts';
+import { portChannelHeader, type Scheme, visitAt } from './direct-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 import { httpUpstream, listening, type Upstream } from './upstream.ts';
@@ -44,7 +48,13 @@ const PORTS = {
   balanced: 2304,
   foreign: 2305,
   http: 2306,
+  checked: 2307,
+  unencrypted: 2308,
+  probed: 2309,
+  held: 2310,
 };
+const { plain, proxied, balanced, http, checked, unencrypted, probed } = PORTS;
+const PROTECTED_PORTS = [plain, proxied, balanced, http, checked, unencrypted, probed];
 const PASSWORD = 'correct horse battery';
 const TOKEN = `covey_${'a'.repeat(12)}_${'b'.repeat(64)}`;
 const basic = (secret: string, user = 'covey-login') => ({
@@ -62,6 +72,7 @@ let greeter: Upstream;
 let view: ClusterView | undefined;
 let lists: AddressLists = new Map();
 let isTlsRequired = true;
+let olderNodes: string[] = [];
 let [index, heldCount] = [0, 0];
 
 const addressOf = (client: Client, family = 4) => `${family === 4 ? prefix4 : prefix6}${CLIENTS[client]}`;
@@ -82,6 +93,10 @@ const portsApp = (fields = {}): TestApp => ({
       ...portEntry('plain', { options: ['tcp-request connection accept'] }),
       ...portEntry('public'),
       ...portEntry('http', { mode: 'http' }, {}, web),
+      ...portEntry('checked', {}, { server_option: 'check inter 100ms' }),
+      ...portEntry('probed', {}, { server_option: 'check inter 100ms', options: ['option httpchk'] }, web),
+      ...portEntry('unencrypted', {}, { server_option: 'error-limit 5' }),
+      ...portEntry('held', {}, {}, web),
       ...portEntry(
         'balanced',
         { bind: [`*:${PORTS.balanced} accept-proxy`] },
@@ -93,7 +108,7 @@ const portsApp = (fields = {}): TestApp => ({
         { peer_port: PORTS.proxiedPeer, server_option: 'send-proxy' },
       ),
     },
-    port_protection: [PORTS.plain, PORTS.proxied, PORTS.balanced, PORTS.http].map((port) => ({
+    port_protection: PROTECTED_PORTS.map((port) => ({
       port,
       from: ['office'],
     })),
@@ -235,7 +250,7 @@ const statusOf = (...args: Parameters<typeof visit>) => visit(...args).then(({ s
 async function exchange(
   client: Client,
   port: number,
-  { text = '', ...route }: Route & { text?: string } = {},
+  { text = '', ...route }: Route & { text?: string | Buffer } = {},
 ) {
   const socket = connect({ host: entryOf(route), port, localAddress: addressOf(client, route.family) });
   let received = '';
@@ -251,11 +266,11 @@ async function exchange(
 const claiming = (client: Client, port: number) =>
   `PROXY TCP4 ${addressOf(client)} ${nodes.n1.address} 1024 ${port}\r\n`;
 
-/** Connects to n1 with the address of n2, as a container on n2 does. */
-const fromOtherNode = (port: number) =>
+/** Connects with the address of a node, as its programs do, and its containers if they connect to another node. */
+const fromNode = (from: NodeName, port: number, to: NodeName = 'n1') =>
   run([
-    ...['docker', 'run', '--rm', '--network', `container:${nodes.n2.settings.haproxyContainer}`],
-    ...[images.trixie, 'bash', '-c', `cat </dev/tcp/${nodes.n1.address}/${port} || true`],
+    ...['docker', 'run', '--rm', '--network', `container:${nodes[from].settings.haproxyContainer}`],
+    ...[images.trixie, 'bash', '-c', `cat </dev/tcp/${nodes[to].address}/${port} || true`],
   ]);
 
 /** Creates a network with IPv6, and gives this machine the addresses of the clients in it. */
@@ -332,7 +347,12 @@ beforeAll(async () => {
       ...tls,
       next: (members: ClusterView['members']) => (isTlsRequired ? tls.next(members) : undefined),
     };
-    appliers[name] = nodeApplier(name, node, node.settings.state, { haproxySettings, diversions, nodeTls });
+    appliers[name] = nodeApplier(name, node, node.settings.state, {
+      haproxySettings,
+      diversions,
+      nodeTls,
+      portSettings: async () => ({ olderNodes }),
+    });
   }
   cleanup.defer(() => accessServer?.close());
   await startAccessServer();
@@ -576,8 +596,76 @@ describe('a port', () => {
     expect(await exchange('stranger', PORTS.foreign, { via: 'n1', text })).toMatch(/^HTTP\/1.1 200/);
   });
 
-  it("rejects a connection with another node's address", async () => {
-    expect([await fromOtherNode(PORTS.public), await fromOtherNode(PORTS.plain)]).toEqual(['hello', '']);
+  it("rejects a connection with a node's address", async () => {
+    expect(await fromNode('n2', PORTS.public)).toBe('hello');
+    const rejected = [
+      fromNode('n2', plain),
+      fromNode('n2', checked),
+      fromNode('n2', unencrypted),
+      fromNode('n1', plain),
+      fromNode('n2', plain, 'n2'),
+    ];
+    expect(await Promise.all(rejected)).toEqual(rejected.map(() => ''));
+  });
+
+  it('admits its clients through another node if its backend has health checks or cannot be encrypted', async () => {
+    for (const name of ['checked', 'probed'])
+      await expect
+        .poll(() => nodes.n2.runtime('show stat', AbortSignal.timeout(5_000)))
+        .toMatch(new RegExp(`^backend-${name},n1,.*,UP,.*,L[47]OK,`, 'm'));
+    for (const port of [checked, unencrypted])
+      expect([await exchange('office', port), await exchange('stranger', port)]).toEqual(['hello', '']);
+    expect(await exchange('office', probed, { text: 'GET / HTTP/1.0\r\n\r\n' })).toMatch(/^HTTP\/1.1 200/);
+  });
+
+  it('closes the open connections of the clients that a new rule does not admit, also in old processes', async () => {
+    const open = async (client: Client, route: Route) => {
+      const socket = connect({
+        host: entryOf(route),
+        port: PORTS.held,
+        localAddress: addressOf(client, route.family),
+      });
+      onTestFinished(() => void socket.destroy());
+      socket.on('error', () => undefined); // The test observes that it is closed.
+      // The second request stays incomplete, so that the server keeps the connection open.
+      socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\n');
+      await once(socket, 'data');
+      return socket.resume();
+    };
+    const strangers = await Promise.all(ROUTES.map((route) => open('stranger', route)));
+    const office = await open('office', { via: 'n1' });
+    const remembered = view;
+    await apply({ ports: portsApp({ port_protection: [{ port: PORTS.held, from: ['office'] }] }) });
+    const stopped = new AbortController();
+    expect(strangers.filter((socket) => socket.closed)).toEqual([]);
+    const watchers = NODES.map((name) => {
+      const { master, settings } = nodes[name];
+      const proxies = {
+        master,
+        caddyContainer: settings.caddyContainer,
+        peerContainer: '',
+        closeIdle: async () => undefined,
+        graceMs: 0,
+      };
+      const state = {
+        remembered,
+        routes: createWatched(view),
+        isServed: () => true,
+        addressLists: () => lists,
+      };
+      const logger = createLogger({ level: 'error' });
+      return closeOutdatedConnections(
+        { ...proxies, ...state, engine: createDockerEngine(), logger },
+        stopped.signal,
+      );
+    });
+    onTestFinished(async () => {
+      stopped.abort();
+      await Promise.all([...watchers, apply()]);
+    });
+    await expect
+      .poll(() => [office, ...strangers].map((socket) => socket.closed), { timeout: 20_000 })
+      .toEqual([false, true, true, true, true]);
   });
 
   it('rejects a client that a node with an outdated configuration forwards', async () => {
@@ -591,15 +679,31 @@ describe('a port', () => {
     isTlsRequired = false;
     onTestFinished(async () => {
       isTlsRequired = true;
+      olderNodes = [];
       await apply();
     });
     await apply();
     for (const via of NODES)
-      for (const port of [PORTS.plain, PORTS.proxied])
+      for (const port of [plain, proxied, checked, unencrypted])
         expect([await exchange('office', port, { via }), await exchange('stranger', port, { via })]).toEqual([
           'hello',
           '',
         ]);
+    expect(await Promise.all([fromNode('n2', plain), fromNode('n1', plain)])).toEqual(['', '']);
+    // Without the nodes' secret, a client cannot open the port's channel.
+    expect(
+      await exchange('stranger', 1443, { via: 'n1', text: portChannelHeader(addressOf('office'), plain) }),
+    ).toBe('');
+    expect(
+      await exchange('stranger', 1443, {
+        via: 'n1',
+        text: portChannelHeader(addressOf('office'), plain, NODE_SECRET.secret),
+      }),
+    ).toBe('hello');
+    // A node of version 0.5.0 connects to the port itself.
+    olderNodes = ['n2'];
+    await apply({}, { on: ['n1'] });
+    expect(await fromNode('n2', plain)).toBe('hello');
   });
 });
 

@@ -108,3 +108,20 @@ export function sendTcp(host: string, port: number, line: string): Promise<strin
   socket.on('close', () => resolve(received));
   return promise;
 }
+
+/**
+ * Returns the PROXY header with which a node opens a port's channel without encryption.
+ * @param client an IPv4 address, or an IPv6 address with all eight groups
+ */
+export function portChannelHeader(client: string, port: number, secret?: string): Buffer {
+  const word = (value: number) => [value >> 8, value & 0xff];
+  const field = (type: number, text: string) => [type, ...word(text.length), ...Buffer.from(text)];
+  const isIPv6 = client.includes(':');
+  const address = isIPv6
+    ? client.split(':').flatMap((group) => word(Number.parseInt(group, 16)))
+    : client.split('.').map(Number);
+  const fields = [...(secret ? field(0xe5, secret) : []), ...field(0xe6, `port-${port}`)];
+  const body = [...address, ...address, ...word(1024), ...word(port), ...fields];
+  const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n');
+  return Buffer.from([...signature, 0x21, isIPv6 ? 0x21 : 0x11, ...word(body.length), ...body]);
+}

@@ -6,9 +6,11 @@ import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../../lab/run.ts';
+import { images } from '../../../lab/settings.ts';
 import { type Container, createDockerEngine } from '../../../src/docker/engine.ts';
 import { countInFlightRequests, waitUntilDrained } from '../../../src/engine/actions/drain.ts';
 import { requestUpstreams } from '../../../src/engine/actions/readiness/baseline.ts';
+import { closeUpstreamConnections } from '../../../src/handlers/routes/site-protection/upstream-connections.ts';
 import { createOffloadCertificate } from '../../../src/proxy/caddy/offloaded.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
@@ -84,6 +86,39 @@ it("proxies to the node's port, and a drain waits for its requests but not for i
   const report = vi.fn(() => void slow?.end());
   await waitUntilDrained(deps, { project: 'home', network }, { signal, report });
   expect(report.mock.calls).toEqual([['1 in flight']]);
+});
+
+it('closes the streams to the port of a service, and lets its requests and other streams continue', async () => {
+  const peerContainer = `${network}-peer`;
+  await run(['docker', 'create', '--name', peerContainer, images.peerDeps]);
+  onTestFinished(async () => void (await run(['docker', 'rm', peerContainer])));
+  const responses = new Map<string | undefined, ServerResponse>();
+  const server = createServer(({ url }, response) => {
+    response.write(url === '/slow' ? 'first half' : 'ready');
+    responses.set(url === '/slow' ? 'request' : 'stream', response);
+  });
+  await serve(server);
+  const port = await node.port(80);
+  for (const wire of [await openEvents(port, HOST, false, 'ready'), await openSlow(port, HOST, false)])
+    onTestFinished(() => wire.close());
+  const deps = {
+    engine: createDockerEngine(),
+    caddyContainer: node.settings.caddyContainer,
+    peerContainer,
+    graceMs: 1_000,
+    closeIdle: async () => {
+      responses.get('request')?.end();
+      await node.caddy.closeIdle([name], signal);
+    },
+  };
+  const close = (hostPort: number) =>
+    closeUpstreamConnections(deps, { containers: [container], hostPorts: [hostPort] }, signal);
+  expect([await close(1), responses.get('stream')?.closed]).toEqual([0, false]);
+  expect(await close((server.address() as AddressInfo).port)).toBe(1);
+  await expect.poll(() => responses.get('stream')?.closed).toBe(true);
+  await expect
+    .poll(async () => (await node.caddy.requests(signal)).filter(({ count }) => count > 0))
+    .toEqual([]);
 });
 
 it("closes Caddy's idle connections by the container's name", async () => {

@@ -109,6 +109,8 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'commands by the clock',
     'app addresses',
     'traffic encryption',
+    'client addresses',
+    'closed ports',
     'proxy labels',
     'links',
     'watchdog',

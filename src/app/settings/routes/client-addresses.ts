@@ -1,27 +1,10 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel } from '../../compose/model.ts';
-import { describeImage, imageNameOf, isMailPort } from './known-images.ts';
+import { describeImage, imageNameOf } from './known-images.ts';
 import { readsProxyLabels } from './labels/project-routes.ts';
-import type { ProxiedPort } from './ports.ts';
 import { joinedText, startedServices } from './services.ts';
 import type { ResolvedSite } from './sites.ts';
-
-/** Warns about mail servers behind HAProxy. Most of them trust private addresses, or ban addresses. */
-export function mailPortWarnings(ports: readonly ProxiedPort[]): Problem[] {
-  const mail = ports.filter(({ published, target }) => isMailPort(published) || isMailPort(target));
-  return [...Map.groupBy(mail, ({ service }) => service)].flatMap(([service, own]) => {
-    const [first] = own;
-    if (first === undefined) return [];
-    const numbers = own.map(({ published }) => published);
-    const flags = (flag: string) => numbers.map((port) => `${flag} ${port}`).join(' ');
-    return createWarning('client-address-hidden', {
-      subject: `${service}:${first.published}/tcp`,
-      message: `The mail server ${service} sees every client on port ${numbers.join(', ')} as Docker's gateway. If it trusts Docker's networks, it is an open relay. SPF checks fail, and a ban hits every client.`,
-      fix: `To let it see the clients, deploy with \`${flags('--unpublish')}\`. Then bind each port to the master's IP address in the compose file, as in "ADDRESS:${first.published}:${first.target}", and deploy with \`${flags('--publish')}\`. The app then cannot move or fail over until you change that address. For a server that supports the PROXY protocol, see "Preserve the client address" in the manual.`,
-    });
-  });
-}
 
 const PRIVATE_RANGES = '10.0.0.0/8,172.16.0.0/12,192.168.0.0/16';
 

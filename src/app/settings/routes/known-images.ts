@@ -81,13 +81,11 @@ export function describeImage(image: string | null | undefined): KnownImage {
 
 const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 6432, 9042, 11211, 26257, 27017, 33060]);
 
-const MAIL_PORTS = [25, 110, 143, 465, 587, 993, 995, 2525, 4190];
-
 /** No domain leads to these ports unless it names them. */
 const NEVER_INFERRED_PORTS = new Set(
   [
     [20, 21, 22, 23, 222, 2022, 2222, 9418], // FTP, SSH, Telnet, git
-    [...MAIL_PORTS, 1025], // mail, and mail catchers
+    [25, 110, 143, 465, 587, 993, 995, 1025, 2525, 4190], // mail, and mail catchers
     [53, 67, 68, 139, 389, 445, 514, 636, 853, 5044], // DNS, DHCP, SMB, LDAP, logs
     [2345, 9229, 9230], // debuggers
   ].flat(),
@@ -104,8 +102,6 @@ const OTHER_PROTOCOL_PORTS = new Set(
 
 /** Ports from here on are mostly those of peer-to-peer and media protocols. */
 const FIRST_DYNAMIC_PORT = 49_152;
-
-export const isMailPort = (port: number): boolean => MAIL_PORTS.includes(port);
 
 export const isDatabasePort = (port: number): boolean => DATABASE_PORTS.has(port);
 

@@ -11,7 +11,7 @@ import type { DomainSetting } from '../settings.ts';
 import type { SettingsStageResult } from '../stage.ts';
 import { generateSiteRoutes } from './caddyfile.ts';
 import { guessUpstream } from './candidates.ts';
-import { mailPortWarnings, ownProxyWarnings } from './client-addresses.ts';
+import { ownProxyWarnings } from './client-addresses.ts';
 import { ensureResolvableName, replaceContainerNames } from './container-names.ts';
 import {
   droppedLabelFindings,
@@ -137,7 +137,6 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
         ...dropped.warnings,
         ...labelledPortWarnings(labels, ports.ports),
         ...ownProxyWarnings(labels.model, sites),
-        ...mailPortWarnings(ports.proxied),
         ...ports.warnings,
         ...tenantWarnings,
       ],

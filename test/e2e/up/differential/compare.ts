@@ -123,7 +123,6 @@ const CAUSES: [DifferenceId, (each: Case) => string[] | undefined][] = [
     ({ key, covey, service }) => subjectIf(key === 'default route' && covey === 'yes', service),
   ],
   ['proxied-requests', ({ key, service }) => subjectIf(key === 'site client', service)],
-  ['client-address', ({ key, service }) => subjectIf(key === 'port client', service)],
   [
     'published-port',
     ({ key, service }) =>
