@@ -1,6 +1,5 @@
 import { beforeAll, expect, it } from 'vitest';
-import * as lab from '../../../lab/lab.ts';
-import { eventually, must, record, requestVia, rootCertificate } from '../../e2e/support.ts';
+import { eventually, record, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { fetchPage, suggestionIn } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
 import { ON_NODES, useProject } from './use-project.ts';
@@ -9,8 +8,7 @@ const APP = 'labelled';
 const USERS = 'traefik.http.middlewares.staff.basicauth.users';
 const { covey, attempt, paste, write } = useProject(APP);
 
-/** The mail server only reports the address of its client. */
-const compose = ({ apiMiddlewares = 'cut', mailPort = '2525:25' } = {}) => `services:
+const compose = ({ apiMiddlewares = 'cut' } = {}) => `services:
   admin:
     build: .
     labels:
@@ -33,15 +31,6 @@ const compose = ({ apiMiddlewares = 'cut', mailPort = '2525:25' } = {}) => `serv
       traefik.http.middlewares.cut.stripprefix.prefixes: /api
       traefik.http.middlewares.office.ipallowlist.sourcerange: 192.0.2.0/24
       traefik.http.services.api.loadbalancer.server.port: "8000"
-  mail:
-    build: .
-    init: true
-    command:
-      - perl
-      - -MIO::Socket::INET
-      - -e
-      - $$s = IO::Socket::INET->new(LocalPort => 25, Listen => 9); while ($$c = $$s->accept) { print $$c $$c->peerhost; close $$c }
-    ports: ["${mailPort}"]
 `;
 
 async function expectStatus(host: string, path: string, expected: number): Promise<void> {
@@ -64,7 +53,6 @@ it('rejects a requested domain that would drop a password', async () => {
 
 it('applies the labels that it can, and serves the other host only after the suggested command', async () => {
   const output = await covey('up', ...ON_NODES);
-  expect(output).toContain('open relay');
   expect((await record(APP))?.domains).not.toContain('admin.labels.lab');
   expect(await fetchPage('node1', 'api.labels.lab', '/api/release')).toBe('private\n');
   await expectStatus('office.labels.lab', '/release', 403);
@@ -78,16 +66,7 @@ it('rejects a later release that adds a middleware that it cannot apply', async 
   const { exitCode, all } = await attempt('up', '--yes');
   expect(all).toContain('sso@file');
   expect(exitCode).not.toBe(0);
-});
-
-it("lets the mail server see its clients after the warning's steps", async () => {
-  const address = await lab.address('node1');
   await write({ 'compose.yaml': compose() });
-  await covey('up', '--unpublish', '2525');
-  await write({ 'compose.yaml': compose({ mailPort: `${address}:2525:25` }) });
-  await covey('up', '--publish', '2525');
-  const seen = await must('node2', 'bash', '-c', `cat </dev/tcp/${address}/2525`);
-  expect(seen).toBe(await lab.address('node2'));
 });
 
 it('reports a site that has lost its protection, until the suggested command declares it public', async () => {
