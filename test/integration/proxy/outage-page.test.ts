@@ -8,6 +8,7 @@ import { viewOf } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
 import { serveOutagePage } from '../../../src/proxy/outage-page.ts';
+import { MAINTENANCE_TEXT } from '../../../src/render/haproxy/outage.ts';
 import { requiredNodeTls } from '../../support/node-tls.ts';
 import { type Scheme, visitAt } from './direct-client.ts';
 import { nodeApplier } from './node-applier.ts';
@@ -166,8 +167,11 @@ it('requests that wait for a lost master reach the new one after a failover', as
   });
 });
 
-it('another node serves the page if the master keeps dropping all packets', async () => {
-  await whileMasterIsSilent(async () => expect(await visit('http', 'up')).toMatchObject(PAGE));
+it('another node serves the page, or plain text for a protected path, if the master keeps dropping all packets', async () => {
+  await whileMasterIsSilent(async () => {
+    const responses = await Promise.all([visit('http', 'up'), visit('http', 'up', '/private')]);
+    expect(responses).toMatchObject([PAGE, { status: 503, body: MAINTENANCE_TEXT }]);
+  });
   await entry.runtime('clear counters all', AbortSignal.timeout(5_000));
 });
 
