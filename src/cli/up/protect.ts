@@ -2,6 +2,7 @@ import { Command, Option } from 'commander';
 import { parseClientAddresses } from '../../app/client-addresses.ts';
 import { parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
 import type { ProtectRequest } from '../../generated/covey/v1/ProtectRequest.ts';
+import { EVERY_SITE } from '../../render/protection.ts';
 import { assertProtectSupported } from '../../rpc/peer-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { listApps, resolveAppName } from '../names/resolve.ts';
@@ -109,6 +110,8 @@ export function protectCommand(): Command {
       const { both, either, exception, replace = false } = options;
       if (isPort && (access !== 'addresses' || both || either || exception))
         command.error('error: a port needs `--from`, and cannot have a password or the sign-in');
+      if (options.inherit && ['', EVERY_SITE].includes(site))
+        command.error('error: `--inherit` needs a host or a path, because no rule is wider than all sites');
       await withPeer(command, async (session) => {
         const app = await resolveAppName(name, session);
         const requested = access ? { access, password: '' } : await readSiteAccess(options, session.signal);

@@ -61,6 +61,7 @@ test('a further rule is not sent to a peer that would let it replace the others'
 });
 
 test.each([
+  [['--inherit'], 'needs a host or a path'],
   [['5432'], 'a port needs `--from`'],
   [['--from', ''], 'is not an IP address'],
 ])('the arguments %j fail with "%s", and change nothing', async (args, message) => {

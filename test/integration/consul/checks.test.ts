@@ -1,10 +1,11 @@
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { createServiceRegistry } from '../../../src/consul/registration.ts';
+import { createServiceRegistry, parseServiceJson } from '../../../src/consul/registration.ts';
 import { registerStep } from '../../../src/engine/actions/routes.ts';
 import type { Action } from '../../../src/engine/plan.ts';
+import { checkProofFor } from '../../../src/lib/check-proof.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { aWarning } from '../../support/warnings.ts';
@@ -151,4 +152,20 @@ it.each([
 
 it('returns no warning if the agent accepts the definition', async () => {
   expect(registerStep.warnings?.(await run(withServiceJson()), 'n1')).toEqual([]);
+});
+
+it("the agent sends a check's proof with its own headers, and a service without proofs is outdated", async () => {
+  const checks = [{ http: `${url}proven`, interval: '1s', header: { 'X-Own': ['a'] } }];
+  const definition = parseServiceJson(JSON.stringify({ name: 'shop', checks }));
+  const registry = createServiceRegistry(consul.client, () => 'key');
+  await createServiceRegistry(consul.client).register(parseServiceJson('{"name": "shop"}'), APP);
+  expect(await registry.registered()).toMatchObject([{ isCurrent: false }]);
+  const requests = on(site, 'request', { signal: AbortSignal.timeout(20_000) });
+  await registry.register(definition, APP);
+  for await (const [{ url: path, headers }] of requests) {
+    if (path !== '/proven') continue;
+    expect(headers).toMatchObject({ 'x-own': 'a', 'covey-check': checkProofFor('key', '127.0.0.1/proven') });
+    break;
+  }
+  expect(await registry.registered()).toMatchObject([{ isCurrent: true }]);
 });
