@@ -73,6 +73,6 @@ it.each([
   expect(headers['x-own']).toBe(host.replace(':80', ''));
 });
 
-it('a path that a site does not handle gets status 404', async () => {
-  expect(await node.visit('c.example.com', '/')).toMatchObject({ status: 404, body: '' });
+it('a path that a site does not handle returns an empty page', async () => {
+  expect(await node.visit('c.example.com', '/')).toMatchObject({ status: 200, body: '' });
 });
