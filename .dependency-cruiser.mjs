@@ -133,6 +133,7 @@ const browserSafe = [
   'lib/shell-quote',
   'lib/site-hosts',
   'render/protection',
+  'render/request-paths',
   'render/wildcards',
 ].map((name) => `^src/${name}[.]ts$`);
 

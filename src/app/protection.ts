@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { coversHost, EVERY_SITE, rulesForPath, splitProtectedSite } from '../render/protection.ts';
 
-export { rulesForHost } from '../render/protection.ts';
+export { isPublicRequest, rulesForHost, siteRulesOf } from '../render/protection.ts';
 
 /** Makes some of an app's sites private. The record field `protection` is a list of these rules. */
 export const protectionRuleSchema = z.looseObject({

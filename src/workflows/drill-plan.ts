@@ -1,10 +1,10 @@
+import { isPublicRequest, siteRulesOf } from '../app/protection.ts';
 import type { DrillTarget } from '../drill/connections/client.ts';
 import type { DrillFailure, DrillSummary } from '../drill/report.ts';
 import { type DrillSite, drillSiteUrl, selectDrillSites } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError, nodeNotFoundError } from '../lib/errors.ts';
-import { isPublicRequest, siteRulesOf } from '../render/protection.ts';
 
 /** Requests per second. */
 export const DEFAULT_DRILL_RATE = 50;
