@@ -89,7 +89,9 @@ services:
     # Time for in-flight responses to finish. It is short because event streams never finish.
     stop_grace_period: 1s
     environment: { XDG_CONFIG_HOME: /config, XDG_DATA_HOME: /data }
+    # The peer also connects Caddy to the networks of apps and tenants. It must not be a router between them.
     networks: [cluster_default]
+    sysctls: { net.ipv4.ip_forward: 0 }
     volumes:
       - caddy-config:/config
       - caddy-data:/data

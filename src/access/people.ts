@@ -167,7 +167,7 @@ export function parseUser(name: string, value: string): User {
 /** The limits for each service of a tenant's app that sets none in its compose file. */
 export const SERVICE_DEFAULTS = { cpus: 1, memory: 512 * 1024 * 1024, pids: 512 } as const;
 
-/** The network on which Caddy and HAProxy reach the containers of all apps except tenants' apps. */
+/** The network that Caddy shares with all of the operators' apps that declare it. */
 export const CLUSTER_NETWORK = 'cluster_default';
 
 /** Returns the network that only a tenant's apps and the node's Caddy share. */
@@ -176,8 +176,22 @@ export const tenantNetworkOf = (tenant: string): string => `covey-tenant-${tenan
 export const isTenantNetwork = (network: string): boolean => network.startsWith(tenantNetworkOf(''));
 
 /**
- * Returns the network on which the proxies reach a container. That is `common`, except for a
- * tenant's container.
+ * Returns the internal network that only the routed services of one app with settings and the node's
+ * Caddy share. It gives no other app a way to them.
  */
-export const proxyNetworkOf = (networks: Readonly<Record<string, unknown>>, common: string): string =>
-  common in networks ? common : (Object.keys(networks).find(isTenantNetwork) ?? common);
+export const appNetworkOf = (project: string): string => `covey-proxy-${project}`;
+
+export const isAppNetwork = (network: string): boolean => network.startsWith(appNetworkOf(''));
+
+/** Whether the peer creates this network on demand, and connects Caddy to it. */
+export const isManagedNetwork = (network: string): boolean =>
+  isAppNetwork(network) || isTenantNetwork(network);
+
+/**
+ * Returns the network on which the proxies reach a container: its app's, or else `common`, or else its
+ * tenant's. A container has two of them while it moves to its app's network.
+ */
+export function proxyNetworkOf(networks: Readonly<Record<string, unknown>>, common: string): string {
+  const names = Object.keys(networks);
+  return names.find(isAppNetwork) ?? (common in networks ? common : (names.find(isTenantNetwork) ?? common));
+}

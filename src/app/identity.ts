@@ -194,3 +194,10 @@ function hostOf(repoUrl: string): string {
 function md5(text: string): string {
   return createHash('md5').update(text).digest('hex');
 }
+
+/**
+ * Returns the suffix of a project's scoped names. A project without a hash, such as `shop` or `com`,
+ * may be a top-level domain, and its aliases would then shadow real hosts. It gets a private domain.
+ */
+export const nameScopeOf = (project: string): string =>
+  /[\da-f]{5}$/.test(project) ? `.${project}` : `.${project}.covey.internal`;

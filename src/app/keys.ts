@@ -48,6 +48,9 @@ export const CERTIFICATE_PREFIX = 'covey/certificates/';
 /** The TLS state of each node's HAProxy, by node name. See `TlsAnnouncement`. */
 export const PROXY_TLS_PREFIX = 'covey/proxy-tls/';
 
+/** The app that has reserved each subnet for its proxy network, by the subnet's first address. */
+export const PROXY_SUBNET_PREFIX = 'covey/proxy-subnets/';
+
 /** The orders of wildcard certificates, by the domain after `*.`. They contain no private key. */
 export const WILDCARD_ORDER_PREFIX = 'covey/wildcard-orders/';
 

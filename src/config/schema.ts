@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import { logLevels } from '../lib/logger.ts';
+import { DEFAULT_PROXY_RANGE } from '../lib/node-ports.ts';
 import {
   addressesSetting,
   addressSetting,
@@ -19,6 +20,7 @@ import {
   settingsGroup,
   sitesSetting,
   sizeOrOffSetting,
+  subnetRangeSetting,
   textSetting,
   webhooksSetting,
 } from './setting-types.ts';
@@ -160,6 +162,11 @@ export const configSchema = settingsGroup({
   haproxyContainer: nameSetting().default('covey-haproxy'),
   /** Name of the Caddy container. */
   caddyContainer: nameSetting().default('covey-caddy'),
+  /**
+   * IPv4 range from which each app with settings gets the /26 that it shares with Caddy. Apps can trust
+   * this range as their proxy. Use the same range on all nodes. Existing networks keep their subnets.
+   */
+  proxyNetworks: subnetRangeSetting().default(DEFAULT_PROXY_RANGE),
   /**
    * Directory in which Caddy stores certificates. It must be the volume that the Caddy container
    * uses.

@@ -98,6 +98,16 @@ export const networksSetting = () =>
     }),
   );
 
+const EXPECTED_SUBNET_RANGE = 'an IPv4 network from /14 to /24, such as "10.201.0.0/17"';
+
+/** An IPv4 network that is divided into subnets. */
+export const subnetRangeSetting = () =>
+  z
+    .string({ error: EXPECTED_SUBNET_RANGE })
+    .refine((value) => isNetwork(value) && /^[\d.]+\/(1[4-9]|2[0-4])$/.test(value), {
+      error: EXPECTED_SUBNET_RANGE,
+    });
+
 function isNetwork(value: string): boolean {
   const [address = '', bits, ...more] = value.split('/');
   const version = isIP(address);

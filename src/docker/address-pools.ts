@@ -17,17 +17,26 @@ const BUILT_IN_POOLS: readonly AddressPool[] = [
 ];
 
 /**
+ * The prefix length of the networks of an app with settings. They share the subnets of Docker's pools,
+ * which would otherwise be used up by about 30 apps.
+ */
+export const APP_SUBNET_PREFIX = 22;
+
+/**
  * Returns an upper bound for the number of networks that Docker can still create. Docker also skips
  * the subnets that overlap a route of the host.
  * @param used the subnets of the existing networks
+ * @param minPrefix the prefix length of the networks, if they may be smaller than a pool's subnets
  */
 export function countFreeSubnets(
   configured: readonly AddressPool[] | null | undefined,
   used: readonly string[],
+  minPrefix = 0,
 ): number {
   const taken = used.map(parseSubnet).filter(({ address }) => isIPv4(address));
   let free = 0;
-  for (const { Base, Size: size } of configured?.length ? configured : BUILT_IN_POOLS) {
+  for (const { Base, Size } of configured?.length ? configured : BUILT_IN_POOLS) {
+    const size = Math.max(Size, minPrefix);
     const { address, prefix } = parseSubnet(Base);
     if (!isIPv4(address)) continue;
     const pool = new BlockList();
@@ -41,6 +50,51 @@ export function countFreeSubnets(
     free += Math.max(0, 2 ** (size - prefix) - [...blocks.values()].reduce((sum, each) => sum + each, 0));
   }
   return free;
+}
+
+/** Divides an IPv4 range into subnets with this prefix length. A smaller range is returned as it is. */
+export function subnetsIn(range: string, length: number): string[] {
+  const { address, prefix } = parseSubnet(range);
+  if (prefix >= length) return [range];
+  const first = addressToNumber(address) - (addressToNumber(address) % 2 ** (32 - prefix));
+  return Array.from(
+    { length: 2 ** (length - prefix) },
+    (_, index) => `${numberToAddress(first + index * 2 ** (32 - length))}/${length}`,
+  );
+}
+
+/** Returns a test for whether an IPv4 subnet overlaps none of the `used` ones, which may include IPv6. */
+export function isFreeOf(used: readonly string[]): (subnet: string) => boolean {
+  const boundsOf = (subnet: string) => {
+    const { address, prefix } = parseSubnet(subnet);
+    const first = addressToNumber(address) - (addressToNumber(address) % 2 ** (32 - prefix));
+    return { first, end: first + 2 ** (32 - prefix) };
+  };
+  const taken = used.filter((each) => isIPv4(parseSubnet(each).address)).map(boundsOf);
+  return (subnet) => {
+    const { first, end } = boundsOf(subnet);
+    return !taken.some((each) => each.first < end && first < each.end);
+  };
+}
+
+/** Returns the last address of an IPv4 subnet that a host can have. Docker assigns it last. */
+export function lastAddressOf(subnet: string): string {
+  const { address, prefix } = parseSubnet(subnet);
+  return numberToAddress(addressToNumber(address) + 2 ** (32 - prefix) - 2);
+}
+
+/** A VPN replaces the default route with two or more routes of a shorter prefix than this. */
+const MIN_ROUTE_PREFIX = 8;
+
+/** Returns the destinations in `/proc/net/route`, except those that stand for the whole internet. */
+export function parseRouteTable(table: string): string[] {
+  const toNumber = (hex: string) => Buffer.from(hex, 'hex').readUInt32LE();
+  return table.split('\n').flatMap((line) => {
+    const [, destination = '', , , , , , mask = ''] = line.split(/\s+/);
+    if (![destination, mask].every((each) => /^[\dA-F]{8}$/.test(each))) return [];
+    const prefix = Math.clz32(~toNumber(mask));
+    return prefix < MIN_ROUTE_PREFIX ? [] : [`${numberToAddress(toNumber(destination))}/${prefix}`];
+  });
 }
 
 /**

@@ -5,6 +5,8 @@ import { shareReads } from '../lib/shared-reads.ts';
 /** The state codes of `/proc/net/tcp` and `udp` for established, half-closed and listening sockets. */
 const ESTABLISHED = '01';
 const HALF_CLOSED = ['05', '08'];
+/** The states in which data can still be sent or received, including the handshake. */
+const OPEN_STATES = [ESTABLISHED, ...HALF_CLOSED, '02', '03', '04'];
 const LISTENING: Record<string, string> = { tcp: '0A', udp: '07' };
 
 export interface KernelListener {
@@ -57,6 +59,15 @@ export function countConnectionsTo(table: string, addresses: readonly string[]):
   return table.split('\n').filter((line) => {
     const [, , remote = '', state] = line.trim().split(/\s+/);
     return state === ESTABLISHED && targets.has(remote.slice(0, remote.indexOf(':')));
+  }).length;
+}
+
+/** Counts the connections in `/proc/net/tcp` or `tcp6` whose local end has this IPv4 address. */
+export function countConnectionsFrom(table: string, address: string): number {
+  const sources = toKernelFormats(address);
+  return table.split('\n').filter((line) => {
+    const [, local = '', , state = ''] = line.trim().split(/\s+/);
+    return OPEN_STATES.includes(state) && sources.includes(local.slice(0, local.indexOf(':')));
   }).length;
 }
 

@@ -33,6 +33,8 @@ interface ContainerEndpoint {
   fixedAddress: string | undefined;
   aliases: readonly string[];
   links: readonly string[];
+  /** Present while the container runs, unless the network is internal. Docker 20.10 reports it for those too. */
+  hasGateway?: true;
 }
 
 export interface Container {
@@ -218,9 +220,14 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
 
 function endpointsOf({ NetworkSettings }: Docker.ContainerInspectInfo): Container['endpoints'] {
   const entries = Object.entries(NetworkSettings.Networks ?? {}).map(
-    ([name, { IPAMConfig, Aliases, Links }]) => [
+    ([name, { IPAMConfig, Aliases, Links, Gateway }]) => [
       name,
-      { fixedAddress: IPAMConfig?.IPv4Address || undefined, aliases: Aliases ?? [], links: Links ?? [] },
+      {
+        fixedAddress: IPAMConfig?.IPv4Address || undefined,
+        aliases: Aliases ?? [],
+        links: Links ?? [],
+        ...(Gateway && { hasGateway: true }),
+      },
     ],
   );
   return Object.fromEntries(entries);

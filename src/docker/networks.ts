@@ -3,8 +3,16 @@ import type Docker from 'dockerode';
 import { CLUSTER_NETWORK } from '../access/people.ts';
 import { MINUTE_MS } from '../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { readIfExists } from '../lib/files.ts';
 import { retry } from '../lib/retry.ts';
-import { countFreeSubnets, splitSubnet } from './address-pools.ts';
+import {
+  APP_SUBNET_PREFIX,
+  countFreeSubnets,
+  isFreeOf,
+  parseRouteTable,
+  splitSubnet,
+  subnetsIn,
+} from './address-pools.ts';
 import { NETWORK_DEFINITION_LABEL, type PlainNetwork } from './compose/plain-networks.ts';
 import {
   type DockerCallOptions,
@@ -27,6 +35,8 @@ interface BridgeOptions {
   labels?: Record<string, string>;
   /** Makes the network internal, without a default route. Its subnet is not from Docker's pools. */
   offline?: { subnet?: string | undefined };
+  /** Makes the network internal, with this subnet or else one from Docker's pools. */
+  internal?: { subnet: string | undefined };
 }
 
 interface PublishedPort {
@@ -75,8 +85,12 @@ export interface NetworkApi {
    * are created under temporary names and removed immediately.
    */
   networkProblem(specs: readonly NetworkSpec[], options?: DockerCallOptions): Promise<string | undefined>;
-  /** Returns how many more networks the address pools allow at most. */
-  freeSubnets(options?: DockerCallOptions): Promise<number>;
+  /** Returns how many more networks the address pools allow at most, or small ones with `hasFixedRange`. */
+  freeSubnets(options?: DockerCallOptions & { hasFixedRange?: boolean }): Promise<number>;
+  /** Returns the subnets of the node's Docker networks, and the destinations of its routes. */
+  usedSubnets(options?: DockerCallOptions): Promise<string[]>;
+  /** Returns the subnet of a network, or undefined if there is no such network. */
+  subnet(network: string, options?: DockerCallOptions): Promise<string | undefined>;
   /** Returns the names of the containers that relay a project's links, in any state. */
   linkRelays(project: string, options?: DockerCallOptions): Promise<string[]>;
   /** Removes the relays of a compose project, and its networks that have no running containers. */
@@ -87,7 +101,8 @@ export interface NetworkApi {
   createNetwork(name: string, options: DockerCallOptions & BridgeOptions): Promise<void>;
   /**
    * Creates the missing networks with the host's MTU, if that is below Docker's default. With
-   * `hasFixedRange`, it creates them in any case, and reserves half of each subnet for fixed addresses.
+   * `hasFixedRange`, it creates them in any case with a part of a pool's subnet, half of which it
+   * reserves for fixed addresses.
    * With `isRequired`, it also creates them in any case.
    */
   createPlainNetworks(
@@ -110,7 +125,11 @@ export interface NetworkApi {
   /** Removes a network, unless running containers are attached to it. */
   removeNetwork(name: string, options?: DockerCallOptions): Promise<void>;
   /** Attaches a running or stopped container to a network. Succeeds if it is already attached. */
-  connect(network: string, container: string, options?: DockerCallOptions & EndpointNames): Promise<void>;
+  connect(
+    network: string,
+    container: string,
+    options?: DockerCallOptions & EndpointNames & { address?: string | undefined },
+  ): Promise<void>;
   /** Detaches a running or stopped container from a network. */
   disconnect(network: string, container: string, options?: DockerCallOptions): Promise<void>;
   publishedPorts(options?: DockerCallOptions): Promise<PublishedPort[]>;
@@ -122,6 +141,9 @@ export interface NetworkApi {
 
 /** The label of probe networks. The next probe removes those that a crashed peer left behind. */
 const PROBE_LABEL = 'covey.try';
+
+/** The label with the subnet of a pool, of which a network has only a part. */
+const POOL_SUBNET_LABEL = 'covey.pool-subnet';
 
 const PROBE_PREFIX = 'covey-try-';
 
@@ -148,6 +170,22 @@ const hostMtuOf = (networks: readonly Docker.NetworkInspectInfo[]): string | und
 
 const subnetsOf = (networks: readonly Docker.NetworkInspectInfo[]): string[] =>
   networks.flatMap(({ IPAM }) => (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []));
+
+/** The peer is on the host network, so it has the node's routes. */
+const usedSubnetsOf = async (networks: readonly Docker.NetworkInspectInfo[]): Promise<string[]> => [
+  ...subnetsOf(networks),
+  ...parseRouteTable((await readIfExists('/proc/net/route')) ?? ''),
+];
+
+/** Returns an unused part of a pool's subnet that other networks already share, or undefined. */
+async function findSharedSubnet(networks: readonly Docker.NetworkInspectInfo[]) {
+  const isFree = isFreeOf(await usedSubnetsOf(networks));
+  for (const whole of new Set(networks.flatMap(({ Labels }) => Labels?.[POOL_SUBNET_LABEL] ?? []))) {
+    const subnet = subnetsIn(whole, APP_SUBNET_PREFIX).find(isFree);
+    if (subnet !== undefined) return { whole, subnet };
+  }
+  return undefined;
+}
 
 export function createNetworkApi(docker: Docker, call: RunDockerRequest): NetworkApi {
   const list = (filters: Record<string, string[]>, options: DockerCallOptions | undefined) =>
@@ -212,25 +250,31 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
     return result;
   }
 
-  /** Docker accepts fixed addresses only in a subnet that was requested, so a probe selects one first. */
+  /** Lets Docker select a subnet of its pools, and returns it with its first part. */
+  async function takePoolSubnet(name: string, mayBeProbed: boolean, options: DockerCallOptions) {
+    const hasSubnet = probed.subnets.length > 0 && performance.now() - probed.at < PROBED_SUBNET_LIFETIME_MS;
+    const problem = mayBeProbed && hasSubnet ? undefined : await probe([{}], options);
+    const whole = probed.subnets.shift();
+    if (problem !== undefined || whole === undefined)
+      throw new CoveyError(
+        'failed',
+        `Cannot create network ${name}: ${problem ?? 'Docker assigns no IPv4 subnet.'}`,
+        { hint: 'Run `covey node doctor`, which checks the address pools of Docker.' },
+      );
+    return { whole, subnet: subnetsIn(whole, APP_SUBNET_PREFIX)[0] ?? whole };
+  }
+
+  /** Docker accepts fixed addresses only in a subnet that was requested, so covey selects one first. */
   async function createWithFixedRange(network: Docker.NetworkCreateOptions, options: DockerCallOptions) {
     for (let attempt = 1; ; attempt++) {
-      const hasSubnet =
-        probed.subnets.length > 0 && performance.now() - probed.at < PROBED_SUBNET_LIFETIME_MS;
-      const problem = attempt === 1 && hasSubnet ? undefined : await probe([{}], options);
-      const subnet = probed.subnets.shift();
-      if (problem !== undefined || subnet === undefined)
-        throw new CoveyError(
-          'failed',
-          `Cannot create network ${network.Name}: ${problem ?? 'Docker assigns no IPv4 subnet.'}`,
-          {
-            hint: 'Run `covey node doctor`, which checks the address pools of Docker.',
-          },
-        );
+      const { whole, subnet } =
+        (await findSharedSubnet(await list({}, options))) ??
+        (await takePoolSubnet(network.Name, attempt === 1, options));
+      const Labels = { ...network.Labels, [POOL_SUBNET_LABEL]: whole };
       const { gateway, dynamicRange } = splitSubnet(subnet);
       const Config = [{ Subnet: subnet, IPRange: dynamicRange, Gateway: gateway }];
       try {
-        return await createBridge({ ...network, IPAM: { Driver: 'default', Config } }, options);
+        return await createBridge({ ...network, Labels, IPAM: { Driver: 'default', Config } }, options);
       } catch (thrown) {
         const isTaken = /overlap|already in use/i.test(asCoveyError(thrown).message);
         if (!isTaken || attempt === MAX_SUBNET_ATTEMPTS) throw thrown;
@@ -271,8 +315,13 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
         fetchDockerInfo(docker, abortSignal),
       );
       const used = (await list({}, options)).filter(({ Name }) => !isProbeNetwork(Name));
-      return countFreeSubnets(pools, subnetsOf(used));
+      return countFreeSubnets(pools, subnetsOf(used), options?.hasFixedRange ? APP_SUBNET_PREFIX : 0);
     },
+
+    usedSubnets: async (options) => usedSubnetsOf(await list({}, options)),
+
+    subnet: async (network, options) =>
+      subnetsOf((await list({ name: [network] }, options)).filter(({ Name }) => Name === network))[0],
 
     linkRelays,
 
@@ -296,11 +345,17 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
         return found;
       }),
 
-    async createNetwork(name, { bridge, labels, offline, ...options }) {
+    async createNetwork(name, { bridge, labels, offline, internal, ...options }) {
       const mtu = hostMtuOf(await list({ name: [CLUSTER_NETWORK] }, options));
       const Options = { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU_OPTION]: mtu }) };
       const network = { Name: name, Options, ...(labels && { Labels: labels }) };
-      if (!offline) return void (await createBridge(network, options));
+      const Subnet = internal?.subnet;
+      const IPAM = Subnet && {
+        Driver: 'default',
+        Config: [{ Subnet, Gateway: splitSubnet(Subnet).gateway }],
+      };
+      const isolation = internal && { Internal: true, EnableIPv6: false, ...(IPAM && { IPAM }) };
+      if (!offline) return void (await createBridge({ ...network, ...isolation }, options));
       const create = async () => {
         const existing = await list({}, options);
         if (existing.some(({ Name }) => Name === name)) return;
@@ -377,10 +432,11 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
 
     removeNetwork: (name, options) => remove(name, name, options, [404, IN_USE_STATUS]),
 
-    async connect(network, container, { aliases, links, ...options } = {}) {
+    async connect(network, container, { aliases, links, address, ...options } = {}) {
       const EndpointConfig = {
         ...(aliases && { Aliases: [...aliases] }),
         ...(links && { Links: [...links] }),
+        ...(address && { IPAMConfig: { IPv4Address: address } }),
       };
       await ignoreDockerStatus(connect(network, container, EndpointConfig, options), [IN_USE_STATUS]);
     },

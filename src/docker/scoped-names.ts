@@ -1,4 +1,5 @@
 import type { ProjectModel, ProjectService } from '../app/compose/model.ts';
+import { nameScopeOf } from '../app/identity.ts';
 
 /**
  * On a shared network, Docker resolves a service name to the containers of every app that has such
@@ -9,17 +10,10 @@ import type { ProjectModel, ProjectService } from '../app/compose/model.ts';
 
 type Services = Readonly<Record<string, ProjectService>>;
 
-/**
- * Returns the suffix of a project's scoped names. A project without a hash, such as `shop` or `com`,
- * may be a top-level domain, and its aliases would then shadow real hosts. It gets a private domain.
- */
-const scopeOf = (project: string): string =>
-  /[\da-f]{5}$/.test(project) ? `.${project}` : `.${project}.covey.internal`;
-
-export const scopedName = (project: string, name: string) => `${name.toLowerCase()}${scopeOf(project)}`;
+export const scopedName = (project: string, name: string) => `${name.toLowerCase()}${nameScopeOf(project)}`;
 
 /** Earlier versions used the bare project as the suffix of every scoped name. */
-const suffixesOf = (project: string): string[] => [scopeOf(project), `.${project}`];
+const suffixesOf = (project: string): string[] => [nameScopeOf(project), `.${project}`];
 
 /** Whether an alias, or the part of a link before the colon, is a scoped name of the project. */
 export const isScoped = (project: string, text: string) =>

@@ -67,3 +67,9 @@ export function checkTargetProblem(target: string): string | undefined {
     ? undefined
     : `port ${port} is reserved on the node for ${owner}, so the app must use another port`;
 }
+
+/**
+ * The default range of the apps' proxy networks. Many programs trust 172.16.0.0/12 as their proxy. This part
+ * of it is outside Docker's default pools, and above the subnets that private networks usually have.
+ */
+export const DEFAULT_PROXY_RANGE = '172.16.128.0/17';

@@ -23,6 +23,7 @@ import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from 
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
 import { haproxyLinksTo } from './links.ts';
+import { confineUpstreams } from './private-upstreams.ts';
 import { withPortRulesOf, withProtectionOf } from './protection.ts';
 import { publishedRoutesOf } from './published-routes.ts';
 import type { PartOrError } from './quarantine.ts';
@@ -104,6 +105,7 @@ export function createAppPartsBuilder({
     for (const app of view.apps) addParts(all, app.name, partsOfApp(view, app), last);
     addSharedHosts(all, view, node);
     addExactHosts(all.caddy, view, node);
+    confineUpstreams(all, view, { node, range: settings.proxyNetworks });
     return { ...all, caddy: localSites(all.caddy, view, node) };
   };
 }

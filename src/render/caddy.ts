@@ -142,6 +142,8 @@ export interface CaddySettings {
     readonly caRoot?: string;
   };
   readonly paths?: CaddyPaths;
+  /** The range of the apps' proxy networks. No handwritten route may connect to an address in it. */
+  readonly proxyNetworks?: string;
   readonly addressLists?: AddressLists | undefined;
 }
 

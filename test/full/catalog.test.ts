@@ -311,8 +311,9 @@ it('admits the calls of a private app to its own sites on its node, and no other
     'compose.yaml': `services:\n  web: { image: "${NODE_IMAGE}", init: true, command: sleep infinity, networks: [cluster_default] }\nnetworks:\n  cluster_default: { external: true }\n`,
   });
   await laptop.covey('neighbor', 'up', '--master', 'node1', '--no-replica', '--yes');
-  const format = '{{.NetworkSettings.Networks.cluster_default.IPAddress}}';
-  const ownAddress = (await must('node1', 'docker', 'inspect', '-f', format, own)).trim();
+  const format = '{{range .NetworkSettings.Networks}}{{if .Gateway}}{{.IPAddress}} {{end}}{{end}}';
+  const ownAddress =
+    (await must('node1', 'docker', 'inspect', '-f', format, own)).trim().split(' ').at(-1) ?? '';
   const forged = ['Covey-Client', 'X-Forwarded-For', 'X-Real-Ip'].map((name) => [name, ownAddress] as const);
   for (const options of [[], ...forged.map((header) => ['-H', header.join(': ')])])
     expect(await call('neighbor-web-1', master, ...options)).toMatch(/ 401$/);

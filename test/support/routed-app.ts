@@ -54,7 +54,11 @@ export function routeApp(
       root: APP_ROOT,
       driver: VOLUME_DRIVER,
       mounts: new Map(),
-      settings: appSettingsSchema.parse({ domains: domains.map(parseDomain), ...settings }),
+      settings: appSettingsSchema.parse({
+        domains: domains.map(parseDomain),
+        own_proxy_network: true,
+        ...settings,
+      }),
       ...(owner && { owner }),
       ...context,
     },

@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { hasKeyTrait } from '../compose/keys.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
+import { isClusterNetwork, isProxyNetwork } from '../proxy-networks.ts';
 import { subpathOf } from '../settings/data/mount-paths.ts';
 
 /** The compose model of a release with settings, and the directory to which its paths refer. */
@@ -66,7 +66,7 @@ export const buildContextOf = ({ model, dir }: ReleaseModel, name: string): stri
 /** Returns the key of the proxies' network, if covey could have connected the service to it. */
 function proxyNetworkKeyOf(model: ProjectModel, { networks }: ProjectService): string | undefined {
   const keys = Object.keys(networks ?? {});
-  const key = keys.find((each) => (model.networks?.[each]?.name ?? each) === CLUSTER_NETWORK);
+  const key = keys.find((each) => isProxyNetwork(model, each));
   return key !== undefined && keys.length > 1 && networks?.[key] === null ? key : undefined;
 }
 
@@ -80,6 +80,15 @@ export function proxyNetworkChangeOf(
     proxyNetworkKeyOf(model, model.services[name] ?? {}) !== undefined;
   if (isJoined(next) === isJoined(running)) return undefined;
   return isJoined(next) ? 'joins' : 'leaves';
+}
+
+/** Whether a routed service changes between `cluster_default` and the app's own proxy network. */
+export function switchesProxyNetwork(name: string, ...releases: [ReleaseModel, ReleaseModel]): boolean {
+  const [one, other] = releases.map(({ model }) => {
+    const key = proxyNetworkKeyOf(model, model.services[name] ?? {});
+    return key === undefined ? undefined : isClusterNetwork(model, key);
+  });
+  return one !== undefined && other !== undefined && one !== other;
 }
 
 /** Returns network name -> the settings of a service on it, without the network that covey adds for a route. */

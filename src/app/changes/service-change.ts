@@ -21,8 +21,8 @@ const comparedServiceSchema = serviceChangeSchema.extend({
   containers: z.array(z.object({ id: z.string(), isRunning: z.boolean() })),
   /** The named volumes that these can write to. */
   volumes: z.array(z.string()),
-  /** Set if it is kept, but gets its first route or loses its last one. */
-  proxyNetwork: z.enum(['joins', 'leaves']).optional(),
+  /** Set if it is kept, but gets its first route, loses its last one, or moves to its app's proxy network. */
+  proxyNetwork: z.enum(['joins', 'leaves', 'moves']).optional(),
   /** Whether its new container can be created while the old one runs. */
   canCreateEarly: z.boolean(),
   /** Whether two of its containers could run side by side. */

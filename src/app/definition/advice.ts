@@ -3,9 +3,10 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { upstreamHostsIn } from '../entrances/text-routes.ts';
+import { isOnClusterNetwork, isOnProxyNetwork } from '../proxy-networks.ts';
 import type { ReleaseVolume } from '../release.ts';
 import { type CoveyExtension, declaredSettingKeys } from '../settings/extension.ts';
-import { joinsNetwork, resemblesCoveyDriver, serviceReplicas } from './compose.ts';
+import { resemblesCoveyDriver, serviceReplicas } from './compose.ts';
 import { isProxyPort, type PublishedPort } from './host-needs.ts';
 import { hostSitePortsOf } from './service-routes.ts';
 
@@ -51,7 +52,7 @@ export function nodeAccessWarnings(config: ProjectModel): Problem[] {
 export function cutOffDependencyWarnings(config: ProjectModel): Problem[] {
   return runningServices(config).flatMap(([name, service]) => {
     const networks = Object.keys(service.networks ?? {});
-    if (networks.length !== 1 || !joinsNetwork(config, service, CLUSTER_NETWORK)) return [];
+    if (networks.length !== 1 || !isOnClusterNetwork(config, service)) return [];
     return Object.entries(service.depends_on ?? {}).flatMap(([other, dependency]) => {
       const others = Object.keys(config.services[other]?.networks ?? {});
       const isTask = Object(dependency).condition === 'service_completed_successfully';
@@ -71,7 +72,7 @@ export function unreachableUpstreamWarnings(
   { caddyfile, containers }: { caddyfile: string; containers: Readonly<Record<string, string>> },
 ): Problem[] {
   return runningServices(config).flatMap(([name, service]) => {
-    if (joinsNetwork(config, service, CLUSTER_NETWORK)) return [];
+    if (isOnProxyNetwork(config, service)) return [];
     if (upstreamHostsIn(caddyfile, [name, containers[name] ?? name]).length === 0) return [];
     return createWarning('service-unreachable', {
       subject: name,

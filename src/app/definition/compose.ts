@@ -32,10 +32,6 @@ export function containerNameFault(container: string, proxy: 'caddy' | 'haproxy'
   return /^[\d.]+$/.test(container) ? 'consists only of digits' : undefined;
 }
 
-export function joinsNetwork(config: ProjectModel, service: ProjectService, network: string): boolean {
-  return Object.keys(service.networks ?? {}).some((key) => (config.networks?.[key]?.name ?? key) === network);
-}
-
 export function volumeName(project: string, short: string, volume: { name?: string | null } | null): string {
   return volume?.name ?? `${project}_${short}`;
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { CLUSTER_NETWORK, isAppNetwork } from '../../access/people.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { serviceReplicas } from './compose.ts';
@@ -84,7 +84,10 @@ function containersUsedBy(service: ProjectService): string[] {
   ];
 }
 
-/** @param clusterNetwork the network that all apps share, which exists on every node */
+/**
+ * @param clusterNetwork the network that all apps share, which exists on every node. The peer creates
+ * the app's own proxy network on demand.
+ */
 export function hostNeedsOf(config: ProjectModel, project: string, clusterNetwork: string): HostNeeds {
   const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const used = new Set(running.flatMap(([, service]) => Object.keys(service.networks ?? {})));
@@ -131,7 +134,9 @@ export function hostNeedsOf(config: ProjectModel, project: string, clusterNetwor
       })),
     external: [
       ...networks.flatMap(({ external, name, services }) =>
-        external && name !== clusterNetwork ? [{ kind: 'network' as const, name, services }] : [],
+        external && name !== clusterNetwork && !isAppNetwork(name)
+          ? [{ kind: 'network' as const, name, services }]
+          : [],
       ),
       ...volumes.map((volume) => ({ kind: 'volume' as const, ...volume })),
       ...secrets.map((secret) => ({ kind: 'secret' as const, ...secret })),

@@ -16,8 +16,9 @@ import {
 import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { upstreamHostsIn } from '../entrances/text-routes.ts';
+import { isOnProxyNetwork } from '../proxy-networks.ts';
 import { isReachedByPort } from './balanced.ts';
-import { containerNameFault, joinsNetwork } from './compose.ts';
+import { containerNameFault } from './compose.ts';
 import {
   generatedRoutesOf,
   hostSitePortsOf,
@@ -120,7 +121,7 @@ function addSites(routes: ReleaseRoutes, name: string, input: RouteInput): void 
 function ownVariableHints(caddyfile: string, name: string, { config }: RouteInput): string[] {
   const service = config.services[name] ?? {};
   const isOwn = /caddy/i.test(service.image ?? '') && !caddyfile.includes(CONTAINER);
-  if (!isOwn || ROUTES_KEY in config || joinsNetwork(config, service, CLUSTER_NETWORK)) return [];
+  if (!isOwn || ROUTES_KEY in config || isOnProxyNetwork(config, service)) return [];
   return [
     "if the variable CADDYFILE is meant for the service's own Caddy, rename it, or deploy with `covey up --domain HOST`, which passes it to the container unread",
   ];
@@ -134,7 +135,7 @@ export function reachableNames({
   const services = Object.keys(containers).map((name) => [name, name] as const);
   const entries = [...servicesByAlias(config), ...services].flatMap(([name, service]) => {
     const container = containers[service];
-    const isJoined = joinsNetwork(config, config.services[service] ?? {}, CLUSTER_NETWORK);
+    const isJoined = isOnProxyNetwork(config, config.services[service] ?? {});
     return container !== undefined && isJoined ? [[name, container]] : [];
   });
   return Object.fromEntries(entries);
@@ -192,7 +193,7 @@ function reachableContainer(
       `${variable} cannot reach a service with \`network_mode: ${service.network_mode}\`: ${advice}.`,
     );
   }
-  if (!joinsNetwork(config, service, CLUSTER_NETWORK)) {
+  if (!isOnProxyNetwork(config, service)) {
     throw new CoveyError(
       'invalid',
       `${variable} requires the service to be on the external network ${CLUSTER_NETWORK}.`,

@@ -1,12 +1,13 @@
 import type { ProjectModel } from '../compose/model.ts';
 import { escapeText, mapModelStrings, unescapeText } from '../definition/model-text.ts';
 import { generatedRoutesOf, ROUTES_KEY } from '../definition/service-routes.ts';
+import { joinProxyNetwork } from '../proxy-networks.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
 import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
 import { ensureResolvableName } from './routes/container-names.ts';
-import { joinClusterNetwork, replaceBridgeMode } from './routes/networks.ts';
+import { replaceBridgeMode } from './routes/networks.ts';
 import { generatePortRoutes, routePorts } from './routes/ports.ts';
 import { withRoutes } from './routes/routes.ts';
 import { hostPortOf, isTcpPort } from './routes/web-ports.ts';
@@ -91,7 +92,7 @@ function withForwardedPorts(source: ProjectModel, context: SettingsContext): Pro
     );
     // The adoption has already rejected a name that cannot be made resolvable.
     ensureResolvableName(name, service, context);
-    joinClusterNetwork(model, service);
+    joinProxyNetwork(model, service, context);
     return [name, generatePortRoutes(project, own)];
   });
   return { ...model, [ROUTES_KEY]: Object.fromEntries(routes) };

@@ -13,6 +13,7 @@ export const COMPOSE_DIFFERENCES = {
   'network-name': 'differences',
   'proxy-network': 'differences',
   'bridge-mode': 'differences',
+  'own-proxy-network': 'differences',
   'shared-network': 'differences',
   'internal-network': 'differences',
   'proxied-requests': 'differences',

@@ -1,14 +1,15 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { DEFAULT_PROXY_RANGE } from '../../lib/node-ports.ts';
 import { SUBSTITUTE_CLIENT_ADDRESS } from '../../render/haproxy/published-ports.ts';
 import { dependencyEntriesOf } from '../changes/model-changes.ts';
 import type { FileSource, ProjectModel, ProjectService } from '../compose/model.ts';
 import { isDockerSocket } from '../definition/advice.ts';
 import { unescapeText } from '../definition/model-text.ts';
+import { isOnClusterNetwork, isOnProxyNetwork } from '../proxy-networks.ts';
 import type { SettingsContext } from './context.ts';
 import { runsOnSeveralNodes } from './data/draft.ts';
 import { subpathOf } from './data/mount-paths.ts';
 import { differenceFor } from './differences.ts';
-import { isOnClusterNetwork } from './routes/networks.ts';
 import { startedServices } from './routes/services.ts';
 import type { AppSummary, SummaryDifference } from './summary.ts';
 
@@ -94,16 +95,22 @@ function networkDifferences(project: ChangedProject): SummaryDifference[] {
       'To reach a service of another app, use `covey app link APP TARGET PORT`.',
     ),
     ...differenceFor(
+      'own-proxy-network',
+      servicesWhere(project, (now) => isOnProxyNetwork(model, now) && !isOnClusterNetwork(model, now)),
+      (list) => `covey's proxy reaches ${list} on an added network, which no other app can reach.`,
+      `If the app lists its trusted proxies, include ${DEFAULT_PROXY_RANGE}.`,
+    ),
+    ...differenceFor(
       'shared-network',
       servicesWhere(project, hasJoined),
       (list) => `Other apps on the node can reach all ports of ${list}, through ${CLUSTER_NETWORK}.`,
-      'Require a password on private ports.',
+      'Deploy the app again once all nodes are upgraded.',
     ),
     ...differenceFor(
       'internal-network',
       servicesWhere(project, (now, declared) => hasJoined(now, declared) && isInternal(declared)),
       (list) => `Despite \`internal\`, ${list} can reach the internet through ${CLUSTER_NETWORK}.`,
-      'To prevent that, put a proxy service in front.',
+      'Deploy the app again once all nodes are upgraded.',
     ),
     ...differenceFor(
       'proxied-requests',

@@ -110,6 +110,11 @@ export const appSettingsSchema = z.looseObject({
    * they keep their networks when they move, fail over or are restored.
    */
   keeps_host_network: z.boolean().optional(),
+  /**
+   * True if the proxies reach the app on a network of its own. Releases of 0.5.0 do not have it, so they
+   * stay on `cluster_default` when they move or fail over. An app that has it never loses it.
+   */
+  own_proxy_network: z.boolean().optional(),
   /** True if a Compose config can be data. Releases of 0.4.0 do not have it. */
   stores_configs: z.boolean().optional(),
   variables: variablesSchema.optional(),

@@ -1,8 +1,9 @@
-import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { appNetworkOf, CLUSTER_NETWORK } from '../../access/people.ts';
 import type { CheckedKey } from '../compose/keys.ts';
 import { IN_REPOSITORY, type KeyPath, keyUsesAt } from '../compose/keys.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { serviceReplicas } from '../definition/compose.ts';
+import { isOnProxyNetwork, isProxyNetwork } from '../proxy-networks.ts';
 import { APPLIED_SETTINGS_KEYS } from '../settings/apply.ts';
 import { buildRule, filesOfBuild, inRepositoryRule } from './build-rules.ts';
 import type { ComposeSourceFile } from './compose-files.ts';
@@ -59,6 +60,7 @@ const network: PolicyRule = (value, path, scope) => {
   const { external, name } = (value ?? {}) as Record<string, unknown>;
   // In a tenant's release, the tenant's own network replaces the cluster network.
   if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
+  if (external && name === appNetworkOf(scope.project)) return [];
   const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
   return mappingRule(
     tenantRulesAt('networks.*', {
@@ -131,10 +133,7 @@ export function checkTenantPolicy(
   sources: readonly ComposeSourceFile[],
 ): PolicyViolation[] {
   const { services: declared, networks, secrets } = config;
-  const isClusterNetwork = (network: string) => (networks?.[network]?.name ?? network) === CLUSTER_NETWORK;
-  const proxied = Object.entries(declared).filter(([, each]) =>
-    Object.keys(each.networks ?? {}).some(isClusterNetwork),
-  );
+  const proxied = Object.entries(declared).filter(([, each]) => isOnProxyNetwork(config, each));
   const fullScope: PolicyScope = {
     ...scope,
     services: Object.keys(declared),
@@ -142,7 +141,9 @@ export function checkTenantPolicy(
       each?.file || (scope.isAdapted && (each?.environment || each?.external)) ? [name] : [],
     ),
     proxiedServices: proxied.map(([name]) => name.toLowerCase()),
-    proxiedNetworks: [CLUSTER_NETWORK, ...Object.keys(networks ?? {})].filter(isClusterNetwork),
+    proxiedNetworks: [CLUSTER_NETWORK, ...Object.keys(networks ?? {})].filter((key) =>
+      isProxyNetwork(config, key),
+    ),
     upstreamServices: proxied.flatMap(([name, each]) =>
       serviceReplicas(each) > 0 && !each.profiles?.length ? [name] : [],
     ),

@@ -64,6 +64,7 @@ export async function analyzeDirectory(
       ...changeSettings(current, changes),
       finds_data_files: !app.isImport,
       keeps_host_network: true,
+      own_proxy_network: true,
       stores_configs: !app.isImport,
     };
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;

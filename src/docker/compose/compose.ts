@@ -13,7 +13,7 @@ import type { DockerCallOptions } from '../docker-call.ts';
 import { builtImageName } from '../images/image-name.ts';
 import type { NetworkApi } from '../networks.ts';
 import { type OfflineProject, offlineProjectOf } from '../offline/model.ts';
-import { previewNetworkOwner, withPreviewNetwork } from '../preview/network.ts';
+import { withPreviewNetwork } from '../preview/network.ts';
 import { withContainerLinks } from '../scoped-names.ts';
 import {
   type BaseImages,
@@ -40,7 +40,7 @@ import {
   pinModel,
   tenantOfPinnedModel,
 } from './pinned.ts';
-import { plainNetworksOf } from './plain-networks.ts';
+import { managedNetworksOf, plainNetworksOf } from './plain-networks.ts';
 import { openPlainRelease } from './plain-release.ts';
 import { readPreviewMarker } from './preview.ts';
 import { runCompose } from './program.ts';
@@ -70,9 +70,9 @@ export interface ComposeSettings {
   /** Extra environment for docker, such as `https_proxy`. Compose files can use it in `${…}`. */
   env?: Readonly<Record<string, string>>;
   /**
-   * Prepares a tenant's network before containers of the tenant's release are created or started.
+   * Prepares a network that a release shares with Caddy, before its containers are created or started.
    */
-  joinNetwork?: (tenant: string, signal: AbortSignal | undefined) => Promise<void>;
+  joinNetwork?: (network: string, signal: AbortSignal | undefined) => Promise<void>;
   /** Prepares the network of an isolated copy or an offline preview, at the same times. */
   prepareOffline?: (
     project: string,
@@ -182,9 +182,14 @@ export interface Compose {
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
   /**
    * Writes the pinned compose file, which every later start of the release uses. The release must
-   * not be pinned yet.
+   * not be pinned yet. With `willStart`, its proxy networks are prepared now, and not while requests are held.
    */
-  pin(dir: string, project: string, pinOptions: PinOptions, options?: ComposeOptions): Promise<void>;
+  pin(
+    dir: string,
+    project: string,
+    pinOptions: PinOptions,
+    options?: ComposeOptions & { willStart?: boolean },
+  ): Promise<void>;
   /** Returns a function that removes the values of a release's variables from a text. */
   redactor(dir: string, project: string, options?: DockerCallOptions): Promise<(text: string) => string>;
   /** Returns the version of the compose plugin, such as `2.26.1-4`. */
@@ -379,6 +384,10 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     return (await runCommand('docker', args, { env: env(), signal, accept: [0, 1] })).exitCode === 0;
   }
 
+  async function joinProxyNetworks(model: ProjectModel | undefined, project: string, signal?: AbortSignal) {
+    for (const network of managedNetworksOf(model, project)) await settings.joinNetwork?.(network, signal);
+  }
+
   /**
    * Prepares the networks that a release's containers need. Returns the timeout for starting them in
    * milliseconds, which includes the time that compose may wait for healthy dependencies.
@@ -387,8 +396,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
     const model = await readPinnedModel(dir);
     const offline = offlineProjectOf(model);
     if (offline) await settings.prepareOffline?.(project, offline, signal);
-    const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
-    if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
+    await joinProxyNetworks(model, project, signal);
     const { hasFixedAddresses } = await readReleaseModel(dir);
     await settings.createNetworks?.(plainNetworksOf(model, project), {
       hasFixedRange: hasFixedAddresses,
@@ -515,7 +523,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
       return declaredImagesOf(unescapeDollars(await release.structure()), project);
     },
 
-    async pin(dir, project, pinOptions, { signal } = {}) {
+    async pin(dir, project, pinOptions, { signal, willStart } = {}) {
       const { secrets } = settings;
       const release = await open(dir, project, { signal });
       await release.pin(async (declared) => {
@@ -527,6 +535,7 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         const model = pinModel(withSecretMounts, { ...pinOptions, isPreview: preview !== undefined });
         return preview ? withPreviewNetwork(model, preview.offline) : model;
       });
+      if (willStart) await joinProxyNetworks(await readPinnedModel(dir), project, signal);
     },
 
     redactor: async (dir, project, options = {}) => (await open(dir, project, options)).redactor(),

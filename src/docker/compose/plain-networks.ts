@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
+import { isManagedNetwork } from '../../access/people.ts';
 import type { ProjectModel, ProjectNetwork } from '../../app/compose/model.ts';
 import { offlineProjectOf } from '../offline/model.ts';
 
@@ -67,6 +68,15 @@ export function declaredNetworksOf(model: ProjectModel | undefined, project: str
     return [{ name, isExternal: Boolean(definition.external), members, plain }];
   });
 }
+
+/** Returns the networks of a pinned model that the peer must create for it, and connect Caddy to. */
+export const managedNetworksOf = (model: ProjectModel | undefined, project: string): string[] => [
+  ...new Set(
+    declaredNetworksOf(model, project).flatMap(({ name, isExternal }) =>
+      isExternal && isManagedNetwork(name) ? [name] : [],
+    ),
+  ),
+];
 
 /** Returns the networks of a model that covey can create in place of compose. */
 export const plainNetworksOf = (model: ProjectModel | undefined, project: string): PlainNetwork[] =>

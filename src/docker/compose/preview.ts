@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { appNetworkOf, CLUSTER_NETWORK } from '../../access/people.ts';
 import type { CheckedKey } from '../../app/compose/keys.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { mapModelStrings } from '../../app/definition/model-text.ts';
@@ -10,12 +10,13 @@ import {
   ROUTES_KEY,
   writtenRoutesOf,
 } from '../../app/definition/service-routes.ts';
-import { joinClusterNetwork, joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
+import { isProxyNetwork, joinProxyNetwork } from '../../app/proxy-networks.ts';
+import { joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
 import { pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { mentionedPortsIn } from '../../render/haproxy/confinement.ts';
 import { PREVIEW_NOTES, type PreviewNotes } from '../preview/model.ts';
-import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
+import { hostReplacer, withoutLiveNames } from '../preview/names.ts';
 import { withOneInternalNetwork } from '../preview/offline.ts';
 import {
   allowKey,
@@ -117,9 +118,10 @@ export function toPreviewModel(
     for (const [key, resource] of Object.entries(resources)) {
       const name = `${project}_${key}`;
       const liveName = declared[kind]?.[key]?.name ?? name;
-      const isShared = kind === 'networks' && isClusterNetwork(declared, key);
+      const isShared = kind === 'networks' && isProxyNetwork(declared, key);
       // Pinning replaces the shared network: see `withPreviewNetwork`.
-      resources[key] = isShared ? { name: CLUSTER_NETWORK, external: true } : { ...resource, name };
+      const proxyNetwork = liveName === appNetworkOf(project) && !offline ? liveName : CLUSTER_NETWORK;
+      resources[key] = isShared ? { name: proxyNetwork, external: true } : { ...resource, name };
       if (!isShared && liveName !== name) liveNames.push(liveName);
     }
   }
@@ -146,7 +148,7 @@ function withoutHostSites(declared: ProjectModel, project: string): ProjectModel
   for (const [name, service] of Object.entries(model.services)) {
     if (!names.includes(name)) continue;
     joinDefaultNetwork(model, service, project);
-    joinClusterNetwork(model, service);
+    joinProxyNetwork(model, service, { project, settings: {} });
   }
   return model;
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
+import { appNetworkOf, CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
 import { serviceLimitsOf } from '../../access/service-limits.ts';
 import type { ProjectModel, ProjectNetwork, ProjectService } from '../../app/compose/model.ts';
 import { ROUTES_KEY } from '../../app/definition/service-routes.ts';
@@ -29,7 +29,7 @@ const NO_NEW_PRIVILEGES = 'no-new-privileges';
 const BRIDGE_NAME_OPTION = 'com.docker.network.bridge.name';
 
 /**
- * Returns the interface name of a tenant's network. A firewall matches all of them with `cvt-+`.
+ * Returns the interface name of a tenant's network or of an app's proxy network. A firewall matches all of them with `cvt-+`.
  */
 export const tenantBridgeName = (network: string): string =>
   `cvt-${createHash('sha256').update(network).digest('hex').slice(0, 8)}`;
@@ -63,10 +63,14 @@ export function withTenancy(
   const sharedKeys = Object.entries(networks ?? {}).flatMap(([key, each]) =>
     (each?.name ?? key) === CLUSTER_NETWORK ? [key] : [],
   );
+  const ownProxyKeys = Object.keys(networks ?? {}).filter((key) =>
+    isOwnProxyNetwork(project, networks?.[key]),
+  );
+  const proxyKeys = [...sharedKeys, ...ownProxyKeys];
   const entries = Object.entries(services);
   rejectForeignNetworks([
     ...Object.entries(networks ?? {}).flatMap(([key, each]) =>
-      sharedKeys.includes(key) || isPrivateNetwork(project, each) ? [] : [key],
+      proxyKeys.includes(key) || isPrivateNetwork(project, each) ? [] : [key],
     ),
     ...entries.flatMap(([name, { network_mode: mode }]) =>
       typeof mode !== 'string' || mode === 'none' || mode.startsWith('service:')
@@ -74,10 +78,11 @@ export function withTenancy(
         : [`${mode} (service ${name})`],
     ),
   ]);
-  const nameScope = { project, sharedKeys, hasGeneratedRoutes: ROUTES_KEY in rest };
+  const nameScope = { project, proxyKeys, hasGeneratedRoutes: ROUTES_KEY in rest };
   rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(name, each, nameScope)));
   const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
     if (sharedKeys.includes(key)) return [key, { ...each, name: tenantNetworkOf(tenant) }];
+    if (ownProxyKeys.includes(key)) return [key, each];
     const bridge = tenantBridgeName(each?.name ?? `${project}_${key}`);
     return [key, { ...each, driver_opts: { [BRIDGE_NAME_OPTION]: bridge } }];
   });
@@ -164,6 +169,9 @@ function isPrivateNetwork(project: string, declared: ProjectNetwork | null): boo
   );
 }
 
+const isOwnProxyNetwork = (project: string, declared: ProjectNetwork | null | undefined): boolean =>
+  Boolean(declared?.external) && declared?.name === appNetworkOf(project);
+
 function rejectForeignNetworks(names: readonly string[]): void {
   if (names.length === 0) return;
   const message = `A tenant's app is not allowed to use these networks: ${names.join(', ')}.`;
@@ -190,12 +198,12 @@ function shadowingNames(
   service: ProjectService,
   {
     project,
-    sharedKeys,
+    proxyKeys,
     hasGeneratedRoutes,
-  }: { project: string; sharedKeys: readonly string[]; hasGeneratedRoutes: boolean },
+  }: { project: string; proxyKeys: readonly string[]; hasGeneratedRoutes: boolean },
 ): string[] {
   const { networks, hostname, container_name: container } = service;
-  const joined = sharedKeys.filter((key) => key in (networks ?? {}));
+  const joined = proxyKeys.filter((key) => key in (networks ?? {}));
   if (joined.length === 0) return [];
   const aliases = joined.flatMap((key) => networks?.[key]?.aliases ?? []);
   const names = [name, ...(hostname ? [hostname] : []), ...aliases];

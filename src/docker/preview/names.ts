@@ -1,10 +1,7 @@
-import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { writtenRoutesOf } from '../../app/definition/service-routes.ts';
+import { isClusterNetwork } from '../../app/proxy-networks.ts';
 import { mapUpstreamAddresses, upstreamWordsIn } from '../../render/caddyfile/transform.ts';
-
-export const isClusterNetwork = ({ networks }: ProjectModel, key: string): boolean =>
-  (networks?.[key]?.name ?? key) === CLUSTER_NETWORK;
 
 /** Replaces whole host names. Longer names and e-mail addresses are left alone. */
 export function hostReplacer(hosts: Readonly<Record<string, string>>): (text: string) => string {

@@ -1,7 +1,6 @@
 import { z } from 'zod';
-import { tenantNetworkOf } from '../../access/people.ts';
+import { appNetworkOf, tenantNetworkOf } from '../../access/people.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
-import { OFFLINE_KEY } from '../offline/model.ts';
 import { scopedName } from '../scoped-names.ts';
 import { PREVIEW_NOTES, previewNotesSchema } from './model.ts';
 import { offlineNetworkOwner, removeOfflineSettings, withOfflineSettings } from './offline.ts';
@@ -34,7 +33,7 @@ export function withPreviewNetwork(pinned: ProjectModel, offline = false): Proje
   const { names } = previewNotesSchema.parse(notes ?? {});
   const original: Record<string, string> = {};
   for (const [key, network] of Object.entries(model.networks ?? {})) {
-    if (!network?.external) continue;
+    if (!network?.external || network.name === appNetworkOf(project)) continue;
     original[key] = network.name ?? key;
     network.name = tenantNetworkOf(networkOwner(project, offline));
   }
@@ -67,12 +66,4 @@ export function withoutPreviewNetwork(pinned: ProjectModel): ProjectModel {
   }
   removeOfflineSettings(model);
   return model;
-}
-
-/** Returns the name under which to join a pinned preview's network, or undefined if it has none. */
-export function previewNetworkOwner(pinned: ProjectModel | undefined): string | undefined {
-  const { networks = {} } = originalSchema.safeParse(pinned?.[PINNED_KEY]).data ?? {};
-  return pinned?.name && Object.keys(networks).length > 0
-    ? networkOwner(pinned.name, OFFLINE_KEY in pinned)
-    : undefined;
 }

@@ -2,6 +2,7 @@
 import { tenantNetworkOf } from '../../access/people.ts';
 import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
 import { allowedHostEntriesOf, allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
+import { isClusterNetwork } from '../../app/proxy-networks.ts';
 import {
   NO_EXTERNAL_DNS,
   OFFLINE_KEY,
@@ -10,7 +11,6 @@ import {
   offlineProjectOf,
   relayLinks,
 } from '../offline/model.ts';
-import { isClusterNetwork } from './names.ts';
 
 /** The key of the network that replaces all of the app's own. */
 const NETWORK_KEY = 'covey-offline';

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { tenantNetworkOf } from '../../access/people.ts';
 import type { TenantRunSettings } from '../../docker/compose/tenancy.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -18,10 +19,10 @@ export interface NodeTenants {
    */
   cgroup(tenant: string, signal: AbortSignal): Promise<string | undefined>;
   /**
-   * Creates the tenant's network and connects Caddy to it. Errors: `failed` if Docker has no free
-   * address pool.
+   * Creates the network of a tenant or an app, and connects Caddy to it. Errors: `failed` if no subnet
+   * is free.
    */
-  join(tenant: string, signal: AbortSignal | undefined): Promise<void>;
+  join(network: string, signal: AbortSignal | undefined): Promise<void>;
   /** Errors: `refused` if the tenant's disk usage on this node exceeds their limits. */
   assertWithinQuota(tenant: string, signal: AbortSignal): Promise<void>;
 }
@@ -54,7 +55,7 @@ export const admitStep = defineNodeStep({
       );
     }
     if (grows) await tenants.assertWithinQuota(tenant, signal);
-    await tenants.join(tenant, signal).catch((thrown) => {
+    await tenants.join(tenantNetworkOf(tenant), signal).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;
       const description = joinSentences([`Docker cannot create the network of tenant ${tenant}: ${message}`]);

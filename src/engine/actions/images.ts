@@ -222,7 +222,9 @@ export const buildStep = defineNodeStep({
     const tenant = owner === undefined ? undefined : await deps.tenants.tenancy(owner, signal);
     const logLimits = hasDefaultLogging ? deps.logLimits : undefined;
     const members = action.members && (await locateMembers(deps, action.members));
-    await compose.pin(folder, project, { images: named, logLimits, tenant, members });
+    // A replica takes its images from the master's step, and does not start the release.
+    const willStart = action.from === undefined;
+    await compose.pin(folder, project, { images: named, logLimits, tenant, members }, { willStart });
     await createMountPoints(folder);
     await linkDataFiles(folder, (volume) => deps.store.volumePath(volume));
     await deps.syncRelease?.(folder, signal);

@@ -196,17 +196,23 @@ function addSnapshot(
 
 const hasHold = (steps: PlanBuilder): boolean => steps.list.some(({ action }) => action.kind === 'hold');
 
-/** Adds the step that follows the commit if a kept service has lost its last route. */
+/** Adds the step that follows the commit if a kept service has lost its last route or changes its network. */
 export function addDetach(steps: PlanBuilder, input: DeployBase, { kept }: PartialDeploy): void {
   const leaving = namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'leaves'));
-  if (leaving.length === 0) return;
+  const moving = namesOf(kept.filter(({ proxyNetwork }) => proxyNetwork === 'moves'));
+  if (leaving.length === 0 && moving.length === 0) return;
   const action = {
     kind: 'detach',
     folder: input.releaseDir,
     project: input.identity.project,
     leaving,
+    ...(moving.length > 0 && { moving }),
   } as const;
-  steps.add(input.record.master, `disconnect ${leaving.join(', ')} from the proxies`, action);
+  const titles = [
+    ...(leaving.length > 0 ? [`disconnect ${leaving.join(', ')} from the proxies`] : []),
+    ...(moving.length > 0 ? [`move ${moving.join(', ')} to the app's own proxy network`] : []),
+  ];
+  steps.add(input.record.master, titles.join(', and '), action);
 }
 
 /** Returns the effect on each service, or undefined unless an app with settings stays on its master. */

@@ -7,9 +7,11 @@ import type { Core, Feature } from '../feature.ts';
 import type { IngressFeature } from '../ingress/index.ts';
 import { projectNamesHandler } from './app-names.ts';
 import { readFirewallRules, tenantFirewallCheck } from './firewall.ts';
-import { createTenantNetworks } from './networks.ts';
+import { releaseFormerNetworks } from './former-networks.ts';
+import { createManagedNetworks } from './managed-networks.ts';
 import { createNodeTenants } from './node-tenants.ts';
 import { createOfflineNetworks, type OfflineNetworks } from './offline-networks.ts';
+import { createProxySubnets } from './proxy-subnets.ts';
 
 const OFFLINE_RECONCILE_MS = 60_000;
 
@@ -23,14 +25,21 @@ export interface TenantsFeature extends Feature {
 
 /**
  * Isolates the apps of tenants with networks and cgroups, and enforces their quotas. Also provides the
- * networks of previews and isolated copies.
+ * networks of previews and isolated copies, and the proxy networks of apps with settings.
  */
 export function tenantsFeature(
   { config, docker, store, peers, proxies, watched, cluster: { node, kv, members, logger } }: Core,
   ingress: IngressFeature,
 ): TenantsFeature {
   const { containers, view } = watched;
-  const networks = createTenantNetworks({ engine: docker, caddy: config.caddyContainer, logger });
+  const subnets = createProxySubnets({
+    range: config.proxyNetworks,
+    kv,
+    engine: docker,
+    apps: () => view.get()?.apps.map(({ name }) => name),
+    logger,
+  });
+  const networks = createManagedNetworks({ engine: docker, caddy: config.caddyContainer, subnets, logger });
   const offline = createOfflineNetworks({
     engine: docker,
     nodeAddresses: async () => {
@@ -56,7 +65,8 @@ export function tenantsFeature(
     handlers: { Peer: { ProjectNames: projectNamesHandler({ store, engine: docker }) } },
     steps: [tenantSteps.bind({ engine: docker, tenants })],
     tasks: {
-      'tenant networks': (signal) => networks.reconcile(containers, signal),
+      "Caddy's networks": (signal) => networks.reconcile(containers, signal),
+      'former networks': (signal) => releaseFormerNetworks({ engine: docker, containers, logger }, signal),
       'offline networks': (signal) =>
         poll(
           () => offline.reconcile(signal),

@@ -9,7 +9,7 @@ import type { NodeTenants } from '../../engine/actions/admit.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { createTenantDisks, type TenantDisks } from './disk-quota.ts';
-import type { TenantNetworks } from './networks.ts';
+import type { ManagedNetworks } from './managed-networks.ts';
 
 /** Creates the isolation and the quotas for tenants' apps on this node. */
 export function createNodeTenants(deps: {
@@ -17,7 +17,7 @@ export function createNodeTenants(deps: {
   view(): ClusterView | undefined;
   containers: Pick<Watched<readonly Container[]>, 'get'>;
   engine: Pick<Engine, 'imageSizes' | 'writtenBytes'>;
-  networks: Pick<TenantNetworks, 'join'>;
+  networks: Pick<ManagedNetworks, 'join'>;
   logger: Logger;
   /** The mount point of the host's cgroups. The peer's container has its own cgroup namespace. */
   cgroups?: string;

@@ -1,5 +1,6 @@
 import { CLUSTER_NETWORK, isTenantNetwork } from '../../access/people.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { SHARED_NAME_SUFFIX } from '../../app/private-names.ts';
 import { siteHosts } from '../../app/shared-hosts.ts';
 import { createRecordGate } from '../../cluster/gate.ts';
 import { appNotFoundError } from '../../cluster/records.ts';
@@ -10,6 +11,7 @@ import type { LiveSettings } from '../../config/live-settings.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ConsulMembers } from '../../consul/members.ts';
+import { createBridgeTest, nodeSideAddressOf } from '../../docker/addresses/node-side.ts';
 import { PEER_CONTAINER } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { canonicalContainerName } from '../../engine/actions/container-names.ts';
@@ -264,13 +266,22 @@ export async function startProxies(deps: {
   );
 
   let addresses: ReadonlyMap<string, string> | undefined;
+  /** For the names that `confineUpstreams` has limited to the shared network. */
+  let sharedAddresses: typeof addresses;
   /** A linked service need not be on a network of the proxies. */
   let linkAddresses: typeof addresses;
   const watching = watchContainers(
     { engine, names: [config.haproxyContainer, config.caddyContainer], logger, signal },
     (containers) => {
-      const named = containers.map((each) => ({ ...each, first: canonicalContainerName(each) }));
+      const isOnBridge = createBridgeTest();
+      const named = containers.map((each) => ({
+        ...each,
+        first: canonicalContainerName(each),
+        privateAddress: nodeSideAddressOf(each, isOnBridge),
+      }));
       addresses = containerAddresses(named, CLUSTER_NETWORK, isTenantNetwork);
+      const shared = named.filter(({ privateAddress }) => privateAddress === undefined);
+      sharedAddresses = containerAddresses(shared, CLUSTER_NETWORK);
       linkAddresses = containerAddresses(named, '', () => true);
       const wasFailing = haproxyFailsToStart();
       currentContainers = containers;
@@ -288,6 +299,8 @@ export async function startProxies(deps: {
   const dnsServer = await serveContainerDns(
     DNS_ADDRESS,
     (name) => {
+      if (name.endsWith(SHARED_NAME_SUFFIX))
+        return resolveContainerName(name.slice(0, -SHARED_NAME_SUFFIX.length), sharedAddresses, view());
       const link = linkIdInServerName(name);
       return link
         ? resolveLinkServer(link, linkAddresses, view())

@@ -19,6 +19,7 @@ export function caddySettingsOf(config: Config): CaddySettings {
     internalCa: config.certificates === 'internal',
     acme: config.acme,
     paths: proxyPathsOf(config).caddy,
+    proxyNetworks: config.proxyNetworks,
   };
 }
 

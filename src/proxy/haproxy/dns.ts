@@ -102,6 +102,8 @@ interface NamedContainer {
    * this container.
    */
   first?: string;
+  /** Set if it is on its app's proxy network. It takes precedence over the addresses in `networks`. */
+  privateAddress?: string | undefined;
 }
 
 /** Returns the hosts that replace containers of this node, by container name in lower case. */
@@ -147,9 +149,9 @@ export function containerAddresses(
   isFallback: (network: string) => boolean = () => false,
 ): Map<string, string> {
   const attached = containers
-    .flatMap(({ id, name, networks, aliases, first }) => {
+    .flatMap(({ id, name, networks, aliases, first, privateAddress }) => {
       const fallback = Object.keys(networks).find(isFallback);
-      const address = networks[network] ?? (fallback && networks[fallback]);
+      const address = privateAddress ?? networks[network] ?? (fallback && networks[fallback]);
       return address
         ? [
             {

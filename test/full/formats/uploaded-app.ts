@@ -32,6 +32,9 @@ async function write(): Promise<void> {
   await postForm(HOST, '/notes', 'second');
 }
 
+const networksOn = (node: string) =>
+  must(node, 'docker', 'ps', '--filter', `name=^${APP}-web-1$`, '--format', '{{.Networks}}');
+
 async function expectApp(release: string, notes: string): Promise<void> {
   expect(await fetchPage('node1', HOST, '/release')).toBe(release);
   expect(await fetchPage('node1', HOST, '/notes')).toBe(notes);
@@ -54,6 +57,7 @@ function declareTests(format: number): void {
   it('is rolled back after the move, with a snapshot that the old version created', async () => {
     await must('node1', 'covey', 'rollback', APP, '--yes');
     await expectApp('one\n', 'seeded\ntext=first\n');
+    if (format <= 5) expect(await networksOn('node1')).toContain('cluster_default');
   });
 
   it('keeps the writes to a data file in `covey up` and in a move', async () => {
@@ -70,6 +74,7 @@ function declareTests(format: number): void {
     for (const operation of format === 3 ? [up, move] : [move, up]) await operation();
     await expectApp('three\n', 'seeded\ntext=first\n');
     expect(await inContainer('cat /srv/app.sqlite')).toBe('uploaded\nwritten\n');
+    expect(await networksOn('node2')).not.toContain('cluster_default');
   });
 }
 

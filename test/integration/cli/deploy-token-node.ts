@@ -22,7 +22,7 @@ import { secretsHandler, setSecretHandler } from '../../../src/handlers/secrets/
 import { createAppVariables } from '../../../src/handlers/secrets/variable-versions.ts';
 import { appHandler, appsHandler } from '../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../src/handlers/status/problem-times.ts';
-import { createTenantNetworks } from '../../../src/handlers/tenants/networks.ts';
+import { createManagedNetworks } from '../../../src/handlers/tenants/managed-networks.ts';
 import { createNodeTenants } from '../../../src/handlers/tenants/node-tenants.ts';
 import { settingsHandler } from '../../../src/handlers/up/settings-handler.ts';
 import { upHandler } from '../../../src/handlers/up/up-handler.ts';
@@ -38,6 +38,7 @@ import { fakeContext } from '../../support/context.ts';
 import { disk } from '../../support/disk-fixture.ts';
 import { fakeMemory } from '../../support/memory.ts';
 import { fakePeers } from '../../support/peers.ts';
+import { SUBNETS_FROM_POOLS } from '../../support/proxy-subnets.ts';
 import { actionsWith, type StepFakes } from '../../support/steps.ts';
 import { cleanup, startNode } from '../handlers/secrets/secret-nodes.ts';
 import { handlersWith, logger, startServer } from '../peer/support.ts';
@@ -88,7 +89,7 @@ export async function startDeployNode(options: {
   const nothing = async () => undefined;
   const engine = createDockerEngine();
   const containers = createWatched<readonly Container[]>([]);
-  const networks = createTenantNetworks({ engine, caddy: 'unused', logger });
+  const networks = createManagedNetworks({ engine, caddy: 'unused', subnets: SUBNETS_FROM_POOLS, logger });
   const actions = actionsWith({
     engine,
     store,

@@ -5,10 +5,11 @@ import { expect } from 'vitest';
 import { tenantNetworkOf } from '../../../src/access/people.ts';
 import { createCompose } from '../../../src/docker/compose/compose.ts';
 import { type Container, createDockerEngine } from '../../../src/docker/engine.ts';
-import { createTenantNetworks } from '../../../src/handlers/tenants/networks.ts';
+import { createManagedNetworks } from '../../../src/handlers/tenants/managed-networks.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
+import { SUBNETS_FROM_POOLS } from '../../support/proxy-subnets.ts';
 
 export const suffix = crypto.randomUUID().slice(0, 5);
 export const caddy = `covey-test-${suffix}-caddy`;
@@ -53,7 +54,7 @@ export type TenantNode = Awaited<ReturnType<typeof startTenantNode>>;
 export async function startTenantNode(stack: AsyncDisposableStack, socket = '/var/run/docker.sock') {
   const { dockerConfig } = await dockerTools();
   const engine = createDockerEngine({ socket });
-  const networks = createTenantNetworks({ engine, caddy, logger });
+  const networks = createManagedNetworks({ engine, caddy, subnets: SUBNETS_FROM_POOLS, logger });
   const compose = createCompose({ dockerConfig, socket, joinNetwork: networks.join });
   const containers = createWatched<readonly Container[]>([]);
   const root = await mkdtemp(path.join(tmpdir(), 'covey-tenants-'));

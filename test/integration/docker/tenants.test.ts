@@ -1,9 +1,10 @@
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { tenantNetworkOf } from '../../../src/access/people.ts';
-import { createTenantNetworks } from '../../../src/handlers/tenants/networks.ts';
+import { createManagedNetworks } from '../../../src/handlers/tenants/managed-networks.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
+import { SUBNETS_FROM_POOLS } from '../../support/proxy-subnets.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 import {
@@ -113,7 +114,13 @@ it("a tenant's network is removed after its last container, and Caddy restarts w
   for (const app of ['wiki', 'mine', 'eater'])
     await node.compose.down(path.join(node.root, app), projectOf(app));
   const controller = new AbortController();
-  const eager = createTenantNetworks({ engine: node.engine, caddy, logger, soon: 100 });
+  const eager = createManagedNetworks({
+    engine: node.engine,
+    caddy,
+    subnets: SUBNETS_FROM_POOLS,
+    logger,
+    soon: 100,
+  });
   const reconciling = eager.reconcile(node.containers, controller.signal);
   await expect.poll(() => node.engine.networks(), { timeout: 30_000 }).not.toContain(tenantNetworkOf(bob));
   controller.abort();

@@ -45,6 +45,7 @@ describe('loadConfig', () => {
     expect(load(undefined)).toEqual({
       node: 'node1',
       publicAddresses: [],
+      proxyNetworks: '172.16.128.0/17',
       witness: false,
       listen: { port: 7700 },
       insecure: false,

@@ -70,3 +70,24 @@ it("skips a project's network that is in use, and removes the others", async () 
   expect(removed).toEqual(['own']);
   await expect(failing(500).removeNetworks('shop')).rejects.toThrow('it has containers');
 });
+
+it("fits the networks of 200 apps with settings into four subnets of Docker's pools", async () => {
+  const networks = new Map<string, Docker.NetworkCreateOptions & { Id: string }>();
+  let probes = 0;
+  const fake = {
+    listNetworks: async ({ filters }: { filters: { id?: string[] } }) =>
+      [...networks.values()].filter(({ Id }) => filters.id?.includes(Id) ?? true),
+    createNetwork: async ({ IPAM, ...network }: Docker.NetworkCreateOptions) => {
+      const chosen = IPAM ?? { Driver: 'default', Config: [{ Subnet: `100.${100 + probes++}.0.0/16` }] };
+      networks.set(network.Name, { ...network, Id: network.Name, IPAM: chosen });
+      return { id: network.Name };
+    },
+    getNetwork: (id: string) => ({ remove: async () => void networks.delete(id) }),
+  };
+  const api = createNetworkApi(fake as unknown as Docker, call);
+  const plain = { labels: {}, driverOptions: {}, isInternal: false, isAttachable: false };
+  const wanted = Array.from({ length: 200 }, (_, index) => ({ ...plain, name: `app${index}_default` }));
+  await api.createPlainNetworks(wanted, { hasFixedRange: true });
+  expect(new Set([...networks.values()].map(({ IPAM }) => IPAM?.Config?.[0]?.Subnet)).size).toBe(200);
+  expect(probes).toBe(4);
+});

@@ -1,7 +1,7 @@
 // Applies the review of templates to a release, whose model compose has loaded.
 
 import { posix } from 'node:path';
-import { NO_LIMITS } from '../../../access/people.ts';
+import { appNetworkOf, CLUSTER_NETWORK, NO_LIMITS } from '../../../access/people.ts';
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
 import type { ProjectModel } from '../../compose/model.ts';
 import { APPLIED_SETTINGS_KEYS } from '../../settings/apply.ts';
@@ -165,7 +165,12 @@ function asWritten(model: ComposeDocument, release: LoadedRelease): ComposeDocum
     ...others,
     services: mapValues(model.services, (service) => serviceAsWritten(service, release)),
     volumes: mapValues(model.volumes, (volume) => withoutOwnDriver(withoutOwnName(volume))),
-    networks: mapValues(model.networks, withoutOwnName),
+    // Caddy is on the app's proxy network too, so the same rules apply to the names on it.
+    networks: mapValues(model.networks, (network) =>
+      network.name === appNetworkOf(project)
+        ? { ...network, name: CLUSTER_NETWORK }
+        : withoutOwnName(network),
+    ),
     secrets: files(model.secrets),
     configs: files(model.configs),
   };

@@ -1,6 +1,6 @@
-import { CLUSTER_NETWORK } from '../../../access/people.ts';
 import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { isDockerSocket } from '../../definition/advice.ts';
+import { isProxyNetwork } from '../../proxy-networks.ts';
 import { startedServices } from './services.ts';
 
 /** Returns everything that a node must provide for the started services, such as `a GPU`. */
@@ -24,7 +24,8 @@ function resourceNeeds(model: ProjectModel, { networks, volumes, secrets }: Proj
     const declared = model[`${kind}s`] ?? {};
     return used[kind].flatMap((key) => {
       const { name, external: isExternal, driver } = declared[key] ?? {};
-      if (isExternal) return name === CLUSTER_NETWORK ? [] : [`the ${kind} ${name ?? key}`];
+      if (isExternal)
+        return kind === 'network' && isProxyNetwork(model, key) ? [] : [`the ${kind} ${name ?? key}`];
       const isSpecial = kind === 'network' && driver && driver !== 'bridge';
       return isSpecial ? [`support for the ${driver} network ${key}`] : [];
     });

@@ -10,12 +10,6 @@ import { joinedText, startedServices } from './services.ts';
 const PROXY_NETWORK =
   /^(traefik|caddy|nginx|npm|swag|dokploy|coolify|proxy|reverse[-_]?proxy|nginx[-_]?proxy([-_]?manager)?|web(proxy)?|ingress)([-_]?(default|net|network|proxy|public|tier|web))?$/i;
 
-const isClusterNetwork = ({ networks }: ProjectModel, key: string): boolean =>
-  (networks?.[key]?.name ?? key) === CLUSTER_NETWORK;
-
-export const isOnClusterNetwork = (model: ProjectModel, { networks }: ProjectService): boolean =>
-  Object.keys(networks ?? {}).some((key) => isClusterNetwork(model, key));
-
 /** Moves a service to the app's default network. */
 export function joinDefaultNetwork(model: ProjectModel, service: ProjectService, project: string): void {
   delete service.network_mode;
@@ -64,18 +58,6 @@ function renameProxyNetwork(
   if (!Array.isArray(command)) return;
   const index = command.indexOf(`--providers.docker.network=${from}`);
   if (index >= 0) command[index] = `--providers.docker.network=${to}`;
-}
-
-/** Connects a service to the network of the proxies, in addition to its own networks. */
-export function joinClusterNetwork(model: ProjectModel, service: ProjectService): void {
-  if (isOnClusterNetwork(model, service)) return;
-  const declared = Object.keys(model.networks ?? {});
-  const key =
-    declared.find((each) => isClusterNetwork(model, each)) ??
-    (declared.includes(CLUSTER_NETWORK) ? `covey_${CLUSTER_NETWORK}` : CLUSTER_NETWORK);
-  model.networks = { ...model.networks, [key]: { name: CLUSTER_NETWORK, external: true } };
-  service.networks = { ...service.networks, [key]: null };
-  delete service.network_mode;
 }
 
 /** Returns why a domain cannot lead to these ports of the node, or undefined if it can. */

@@ -4,6 +4,7 @@ import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel } from '../../compose/model.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
 import { siteHostsIn } from '../../entrances/text-routes.ts';
+import { joinProxyNetwork } from '../../proxy-networks.ts';
 import type { SettingsContext } from '../context.ts';
 import { domainAddress } from '../domain.ts';
 import { declaredSettings } from '../extension.ts';
@@ -23,7 +24,7 @@ import {
 } from './labels/findings.ts';
 import { type LabelTarget, type ProjectLabels, readProjectLabels } from './labels/site-rules.ts';
 import { nodeNeedsOf } from './needs.ts';
-import { joinClusterNetwork, prepareNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
+import { prepareNetworkMode, privatizeNetworks, replaceBridgeMode } from './networks.ts';
 import { generatePortRoutes, type ProxiedPort, routePorts } from './ports.ts';
 import { enableProfiles, networkOwnerOf, startedServices } from './services.ts';
 import { type ResolvedSite, resolveSites } from './sites.ts';
@@ -97,7 +98,7 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
     ...named.map(({ service }) => service),
   ];
   for (const [name, service] of Object.entries(model.services))
-    if (upstreams.includes(name) && !service.network_mode) joinClusterNetwork(model, service);
+    if (upstreams.includes(name) && !service.network_mode) joinProxyNetwork(model, service, context);
   const tenantWarnings = isTenant ? dropForbiddenTenantKeys(model) : [];
 
   return {

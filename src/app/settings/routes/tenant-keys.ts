@@ -1,8 +1,8 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel, ProjectService } from '../../compose/model.ts';
+import { isOnProxyNetwork } from '../../proxy-networks.ts';
 import { isTimeZoneFile } from '../data/classify.ts';
-import { isOnClusterNetwork } from './networks.ts';
 import { isStartedService } from './services.ts';
 
 /** The tenant's limits and the node's log limits replace these keys. */
@@ -40,7 +40,7 @@ function dropImageTag({ services }: ProjectModel, service: ProjectService): void
 
 function dropNoticeableKeys(model: ProjectModel, service: ProjectService): string[] {
   // On Caddy's network, a hostname with a dot could shadow an external host.
-  const hasDomainAsName = String(service.hostname).includes('.') && isOnClusterNetwork(model, service);
+  const hasDomainAsName = String(service.hostname).includes('.') && isOnProxyNetwork(model, service);
   const keys = [...NOTICEABLE_KEYS, ...(hasDomainAsName ? ['hostname'] : [])].filter((key) => service[key]);
   for (const key of keys) delete service[key];
   return keys.map((key) => `\`${key}\``);

@@ -3,7 +3,7 @@ import { createWarning } from '../../../lib/warnings.ts';
 import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { ROUTE_VARIABLES, type RouteVariable } from '../../definition/service-routes.ts';
 import { isStandaloneCaddyfile, siteHostsIn, upstreamHostsIn } from '../../entrances/text-routes.ts';
-import { isOnClusterNetwork } from './networks.ts';
+import { isOnClusterNetwork } from '../../proxy-networks.ts';
 import { joinedText, startedServices } from './services.ts';
 
 /** Returns the variables `CADDYFILE` and `HAPROXY` of a service that nothing marks as covey's. */

@@ -6,7 +6,7 @@ import {
   type ReleaseModel,
 } from '../../../app/changes/model-changes.ts';
 import type { ProjectModel } from '../../../app/compose/model.ts';
-import { isOnClusterNetwork } from '../../../app/settings/routes/networks.ts';
+import { isOnProxyNetwork } from '../../../app/proxy-networks.ts';
 import { replicaCountOf } from '../../../app/settings/routes/services.ts';
 import { keepsAddressFor } from '../../../docker/addresses/fixed-addresses.ts';
 import type { Container } from '../../../docker/engine.ts';
@@ -38,7 +38,7 @@ export function mayCallStaleAddress(caller: string, server: string, app: Running
  */
 export function isKnownCaller(caller: string, server: string, app: RunningApp): boolean {
   const { model } = app.next;
-  const isRouted = (name: string) => isOnClusterNetwork(model, model.services[name] ?? {});
+  const isRouted = (name: string) => isOnProxyNetwork(model, model.services[name] ?? {});
   return (
     mayCall(caller, server, app) &&
     (!isRouted(server) || isRouted(caller) || dependenciesOf(model, caller).includes(server))

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CLUSTER_NETWORK, isTenantNetwork } from '../../../access/people.ts';
+import { CLUSTER_NETWORK, isManagedNetwork } from '../../../access/people.ts';
 import {
   attachedServicesOf,
   buildContextOf,
@@ -8,12 +8,11 @@ import {
   findChangedNetwork,
   listNames,
   mountedPathsOf,
-  proxyNetworkChangeOf,
   type ReleaseModel,
 } from '../../../app/changes/model-changes.ts';
 import type { ComparedService, ReleaseComparison } from '../../../app/changes/service-change.ts';
 import { canRunTwice } from '../../../app/definition/start-first.ts';
-import { isOnClusterNetwork } from '../../../app/settings/routes/networks.ts';
+import { isOnProxyNetwork } from '../../../app/proxy-networks.ts';
 import { replicaCountOf } from '../../../app/settings/routes/services.ts';
 import { summaryOf } from '../../../app/settings/summary.ts';
 import { findUpgradableNetworks } from '../../../docker/addresses/outdated-networks.ts';
@@ -28,6 +27,7 @@ import type { BuildDeps } from '../images.ts';
 import { defineNodeStep, releaseLocationFields } from '../kind.ts';
 import { isKnownCaller, mayCallStaleAddress } from './callers.ts';
 import { addCoupledServices } from './coupled-services.ts';
+import { findNetworkSwitchReason, keptNetworkChangeOf } from './proxy-network.ts';
 import { mayAcceptConnections } from './running-programs.ts';
 import { isConfinedToApp, isStore } from './stores.ts';
 
@@ -73,12 +73,14 @@ export const compareStep = defineNodeStep({
   run: async (deps: BuildDeps, action, { signal }): Promise<ReleaseComparison> => {
     const releases = await readReleases(deps, action, signal);
     if ('restartsAll' in releases) return releases;
-    const { next, running, containersOf } = releases;
+    const { running, containersOf } = releases;
     const names = [...new Set([...Object.keys(action.containers), ...Object.keys(running.model.services)])];
     const relevant = names.filter((name) => name in action.containers || containersOf(name).length > 0);
     const reasons = new Map<string, string[]>();
     for (const name of relevant) {
-      const found = await ownReasonsOf(name, releases);
+      const found =
+        (await ownReasonsOf(name, releases)) ??
+        (await findNetworkSwitchReason(deps.engine, name, releases, signal));
       if (found !== undefined) reasons.set(name, found);
     }
     const kept = relevant.filter((name) => !reasons.has(name));
@@ -100,7 +102,7 @@ export const compareStep = defineNodeStep({
       const isChanged = reasons.has(name);
       const role =
         declaredRoleOf(name, releases) ?? (!isChanged || servers.includes(name) ? 'server' : 'background');
-      const network = isChanged ? undefined : proxyNetworkChangeOf(name, next, running);
+      const network = isChanged ? undefined : keptNetworkChangeOf(name, releases);
       return {
         service: name,
         change: isChanged ? changeOf(name, releases) : 'kept',
@@ -197,7 +199,7 @@ function findSharedNetworks(members: ReadonlyMap<string, string[]>, own: readonl
   return [...members]
     .filter(([, names]) => names.some(isForeign))
     .map(([network]) => network)
-    .filter((network) => network !== CLUSTER_NETWORK && !isTenantNetwork(network));
+    .filter((network) => network !== CLUSTER_NETWORK && !isManagedNetwork(network));
 }
 
 function changeOf(name: string, { action, running }: ComparedReleases): ComparedService['change'] {
@@ -266,7 +268,7 @@ function declaredRoleOf(
     return 'prerequisite';
   const isReachable = [next, running].some(({ model }) => {
     const service = model.services[name];
-    return service && (isOnClusterNetwork(model, service) || service.ports?.length);
+    return service && (isOnProxyNetwork(model, service) || service.ports?.length);
   });
   return isReachable || conditions.length > 0 ? 'server' : undefined;
 }

@@ -1,18 +1,18 @@
 import { z } from 'zod';
-import { CLUSTER_NETWORK, tenantNetworkOf } from '../../../access/people.ts';
+import { CLUSTER_NETWORK, isManagedNetwork } from '../../../access/people.ts';
 import { hasUpstreamName } from '../../../app/upstream-name.ts';
-import { inheritFixedAddresses, linksForProxyNetwork } from '../../../docker/addresses/fixed-addresses.ts';
+import {
+  inheritFixedAddresses,
+  linksForProxyNetwork,
+  type ReleaseWithModel,
+} from '../../../docker/addresses/fixed-addresses.ts';
+import { movingAliasOf } from '../../../docker/addresses/former-networks.ts';
 import { removeOutdatedNetworks } from '../../../docker/addresses/outdated-networks.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
 import { writeKeptMounts } from '../../../docker/compose/kept-mounts.ts';
-import { tenantOfPinnedModel } from '../../../docker/compose/pinned.ts';
-import {
-  readPinnedModel,
-  requirePinnedModel,
-  writePinnedModel,
-} from '../../../docker/compose/release-files.ts';
+import { declaredNetworksOf } from '../../../docker/compose/plain-networks.ts';
+import { requirePinnedModel, writePinnedModel } from '../../../docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
-import { previewNetworkOwner } from '../../../docker/preview/network.ts';
 import { scopedName, withContainerLinks } from '../../../docker/scoped-names.ts';
 import { createLineReporter } from '../action.ts';
 import { defineNodeStep, releaseLocationFields } from '../kind.ts';
@@ -66,45 +66,66 @@ export const prepareStep = defineNodeStep({
     }
     const { overlapping = isStartFirst ? Object.keys(scale ?? {}) : [] } = action;
     await inheritFixedAddresses(engine, release, { overlapping, signal });
-    const network = await proxyNetworkOfRelease(folder);
-    for (const container of kept.filter(({ service }) => joining.includes(service))) {
-      const links = await linksForProxyNetwork(engine, release, container, signal);
-      await engine.connect(network, container.id, { aliases: aliasesOf(container), links, signal });
-    }
+    for (const container of kept.filter(({ service }) => joining.includes(service)))
+      await connectToProxies(engine, release, container, { signal });
   },
   undo: async (deps, { folder, project, joining, newVolumes }, _result, { signal }) => {
     const { engine } = deps;
-    await disconnectFromProxies(engine, { folder, project, services: joining }, signal);
+    await disconnectFromProxies(engine, { project, services: joining }, signal);
     await removeReleaseContainers(engine, { folder, project, newVolumes }, signal);
     return removeAddedVolumes(deps, newVolumes, await engine.volumes({ signal }), signal);
   },
 });
 
-/** Disconnects kept services that have lost their last route from the network of the proxies. */
+/**
+ * Disconnects the kept services that have lost their last route from the proxies, and connects the `moving`
+ * ones to their app's proxy network. These leave their former network once they have no connections on it.
+ */
 export const detachStep = defineNodeStep({
-  schema: z.object({ kind: z.literal('detach'), ...releaseLocationFields, leaving: z.array(z.string()) }),
-  run: ({ engine }: { engine: Engine }, { folder, project, leaving }, { signal }) =>
-    disconnectFromProxies(engine, { folder, project, services: leaving }, signal),
+  schema: z.object({
+    kind: z.literal('detach'),
+    ...releaseLocationFields,
+    leaving: z.array(z.string()),
+    moving: z.array(z.string()).optional(),
+  }),
+  run: async ({ engine }: { engine: Engine }, { folder, project, leaving, moving = [] }, { signal }) => {
+    await disconnectFromProxies(engine, { project, services: leaving }, signal);
+    if (moving.length === 0) return;
+    const release = { dir: folder, project, model: await requirePinnedModel(folder) };
+    for (const container of await serviceContainers(engine, { project }, signal))
+      if (moving.includes(container.service))
+        await connectToProxies(engine, release, container, { aliases: [movingAliasOf(project)], signal });
+  },
   undo: null, // The step runs after the commit.
 });
 
-async function proxyNetworkOfRelease(releaseDir: string): Promise<string> {
-  const model = await readPinnedModel(releaseDir);
-  const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
-  return owner === undefined ? CLUSTER_NETWORK : tenantNetworkOf(owner);
+/** Connects a container to the proxy network of its service, under the names that Compose would give it. */
+async function connectToProxies(
+  engine: Engine,
+  release: ReleaseWithModel,
+  container: Container,
+  { aliases = [], signal }: { aliases?: readonly string[]; signal: AbortSignal },
+): Promise<void> {
+  const { id, name, project, service } = container;
+  const network =
+    declaredNetworksOf(release.model, project).find(
+      (each) => isManagedNetwork(each.name) && each.members.has(service),
+    )?.name ?? CLUSTER_NETWORK;
+  const links = await linksForProxyNetwork(engine, release, container, signal);
+  const names = [name, service, scopedName(project, service), ...aliases];
+  await engine.connect(network, id, { aliases: names, links, signal });
 }
-
-/** Returns the names that Compose would give the container on a further network. */
-const aliasesOf = ({ name, project, service }: Container) => [name, service, scopedName(project, service)];
 
 async function disconnectFromProxies(
   engine: Engine,
-  { folder, project, services }: { folder: string; project: string; services: readonly string[] },
+  { project, services }: { project: string; services: readonly string[] },
   signal: AbortSignal,
 ): Promise<void> {
   if (services.length === 0) return;
-  const network = await proxyNetworkOfRelease(folder);
-  for (const { id, service, oneOff, networks } of await engine.containers({ project, signal }))
-    if (!oneOff && services.includes(service) && network in networks)
-      await engine.disconnect(network, id, { signal });
+  for (const { id, service, oneOff, networks } of await engine.containers({ project, signal })) {
+    if (oneOff || !services.includes(service)) continue;
+    for (const network of Object.keys(networks))
+      if (network === CLUSTER_NETWORK || isManagedNetwork(network))
+        await engine.disconnect(network, id, { signal });
+  }
 }

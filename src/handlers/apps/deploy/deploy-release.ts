@@ -5,6 +5,7 @@ import { previewCodeSourceOf } from '../../../app/preview.ts';
 import { type AppRecord, deployDirectory } from '../../../app/record.ts';
 import { gitSourceOf, releaseSettingsOf } from '../../../app/settings/settings.ts';
 import { assertNotImporting } from '../../../app/stopped.ts';
+import { reportedPeers } from '../../../cluster/node-support.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
 import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
@@ -21,6 +22,7 @@ import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { gatherFromCluster, type PlannedRelease, planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { withPrefixedNewHosts } from './preview.ts';
+import { withOwnProxyNetwork } from './proxy-network.ts';
 import { withReleaseOfReplicas } from './replica-release.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
 import type {
@@ -164,7 +166,11 @@ export async function resolveDeployRequest(
       hint: 'Choose a name that differs in its lowercase letters or digits, or destroy the other app.',
     });
   const stored = await settingsOfDeploy(operation, spec, existing?.record);
-  const settings = stored && withOpenedPorts(stored, operation.opens);
+  const settings = withOwnProxyNetwork(stored && withOpenedPorts(stored, operation.opens), {
+    spec,
+    old: existing?.record,
+    peers: reportedPeers(deps.gossip, members),
+  });
   const owned = appWithOwnerOf({ existing, records, spec });
   const owner = owned ? owned.record.owner : tenant?.name;
   const releaseSettings = releaseSettingsOf(app, {

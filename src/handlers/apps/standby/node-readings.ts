@@ -51,7 +51,8 @@ export function createNodeReadings(deps: {
         networkProblem: probe,
         containers: async ({ project } = {}) =>
           deps.containers().filter((each) => project === undefined || each.project === project),
-        freeSubnets: () => once('subnets', () => engine.freeSubnets({ signal })),
+        freeSubnets: ({ hasFixedRange = false } = {}) =>
+          once(`subnets ${hasFixedRange}`, () => engine.freeSubnets({ hasFixedRange, signal })),
         hasHostPath: (path) => once(`path ${path}`, () => engine.hasHostPath(path, { signal })),
         isInSwarm: () => once('swarm', () => engine.isInSwarm({ signal })),
         publishedPorts: () => once('ports', () => engine.publishedPorts({ signal })),

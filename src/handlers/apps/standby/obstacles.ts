@@ -1,6 +1,7 @@
 import { customNames, hasProjectPrefix } from '../../../app/claims.ts';
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
+import { appModelOf } from '../../../app/model.ts';
 import type { NamedRecord } from '../../../app/record.ts';
 import { takeoverNeedsOf } from '../../../app/takeover-needs.ts';
 import {
@@ -83,8 +84,14 @@ async function subnetShortage(
   if (arriving.length === 0 || allocated(app).length === 0) return [];
   const existing = new Set(await engine.networks());
   if (allocated(app).every((name) => existing.has(name))) return [];
-  const required = new Set([app, ...arriving].flatMap(allocated).filter((name) => !existing.has(name)));
-  if (required.size <= (await engine.freeSubnets())) return [];
+  const countOf = (apps: readonly StandbyApp[]) =>
+    new Set(apps.flatMap(allocated).filter((name) => !existing.has(name))).size;
+  const all = [app, ...arriving];
+  // The networks of apps with settings share the subnets of the pools. Each other network takes a whole one.
+  const whole = countOf(all.filter(({ record }) => !appModelOf(record).hasFixedAddresses));
+  const free = await engine.freeSubnets();
+  const parts = await engine.freeSubnets({ hasFixedRange: true });
+  if (whole <= free && (countOf(all) - whole) * Math.max(1, free) <= parts * (free - whole)) return [];
   const what = `Docker has too few free subnets for the networks of all apps that would fail over from ${app.record.master}`;
   return [{ what, cure: ADDRESS_POOL_HINT }];
 }

@@ -1,4 +1,4 @@
-import { isTenantNetwork } from '../../../access/people.ts';
+import { isManagedNetwork } from '../../../access/people.ts';
 import { type OutsideResource, outsideResourcesOf } from '../../../app/definition/host-needs.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { deployDirectory } from '../../../app/record.ts';
@@ -38,7 +38,7 @@ export function createOutsideUsePublisher(deps: OutsideUseDeps): (signal: AbortS
   async function isLocal({ kind, name }: OutsideResource, signal: AbortSignal): Promise<boolean> {
     if (kind === 'container') return true;
     if (kind === 'network')
-      return !isTenantNetwork(name) && (await engine.bridgeNetworks({ signal })).includes(name);
+      return !isManagedNetwork(name) && (await engine.bridgeNetworks({ signal })).includes(name);
     if (!(await engine.volumes({ signal })).includes(name)) return false;
     const { driver, options } = await engine.volumeDriver(name, { signal });
     return driver === ownDriver || (driver === 'local' && (options.type ?? 'none') === 'none');

@@ -114,14 +114,10 @@ const CAUSES: [DifferenceId, (each: Case) => string[] | undefined][] = [
   ],
   ['bridge-mode', (each) => subjectIf(each.compose === 'unknown', targetOf(each))],
   [
-    'shared-network',
-    ({ key, service }) => subjectIf(key === 'interfaces' || key === 'network cluster_default', service),
+    'own-proxy-network',
+    ({ key, service }) => subjectIf(key === 'interfaces' || key.startsWith('network covey-proxy-'), service),
   ],
-  ['shared-network', (each) => subjectIf(each.compose === 'unknown', each.service, targetOf(each))],
-  [
-    'internal-network',
-    ({ key, covey, service }) => subjectIf(key === 'default route' && covey === 'yes', service),
-  ],
+  ['own-proxy-network', (each) => subjectIf(each.compose === 'unknown', each.service, targetOf(each))],
   ['proxied-requests', ({ key, service }) => subjectIf(key === 'site client', service)],
   [
     'published-port',

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
-import { tenantNetworkOf } from '../../../../src/access/people.ts';
 import { createCompose } from '../../../../src/docker/compose/compose.ts';
 import { markAsPreview } from '../../../../src/docker/compose/preview.ts';
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
@@ -40,8 +39,8 @@ it('a preview uses its own database and uploads, whatever the live app calls the
   let network = '';
   const onNode = createCompose({
     dockerConfig,
-    joinNetwork: async (owner) => {
-      network = tenantNetworkOf(owner);
+    joinNetwork: async (name) => {
+      network = name;
       await runCommand('docker', ['network', 'create', network]);
     },
   });

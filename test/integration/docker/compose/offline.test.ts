@@ -11,9 +11,10 @@ import { writePinnedModel } from '../../../../src/docker/compose/release-files.t
 import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import { RELAY_BRIDGE } from '../../../../src/docker/offline/firewall.ts';
 import { isRelay, relayCommand, removeRelays } from '../../../../src/docker/offline/relay.ts';
-import { createTenantNetworks } from '../../../../src/handlers/tenants/networks.ts';
+import { createManagedNetworks } from '../../../../src/handlers/tenants/managed-networks.ts';
 import { createOfflineNetworks, RELAY_NETWORK } from '../../../../src/handlers/tenants/offline-networks.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
+import { SUBNETS_FROM_POOLS } from '../../../support/proxy-subnets.ts';
 import { dir, dockerConfig, project, useCompose, write } from '../compose-fixture.ts';
 
 useCompose();
@@ -186,7 +187,12 @@ it('an offline preview is reached by Caddy and the node, and reaches only its al
     'sleep',
     '600',
   );
-  const { join: joinNetwork } = createTenantNetworks({ engine, caddy: CADDY, logger: console });
+  const { join: joinNetwork } = createManagedNetworks({
+    engine,
+    caddy: CADDY,
+    subnets: SUBNETS_FROM_POOLS,
+    logger: console,
+  });
   const compose = createCompose({ dockerConfig, joinNetwork, prepareOffline: offline.prepare });
   const networks = [`covey-tenant-_offline-${project}`, `${project}_covey-offline`] as const;
   const relays = async () => ((await engine.containersByNetwork()).get(networks[1]) ?? []).filter(isRelay);

@@ -30,6 +30,7 @@ interface Source {
   update?: boolean;
   /** The services whose builds the settings skip. */
   prebuilt?: string[];
+  ownProxyNetwork?: boolean;
 }
 
 const DRIVER = 'ours';
@@ -61,6 +62,7 @@ async function createRelease(name: string, source: Source, hasSettings: boolean)
     variables: { version: 'v', names: [] },
     finds_data_files: true,
     prebuilt: source.prebuilt,
+    own_proxy_network: source.ownProxyNetwork,
   });
   if (hasSettings) await writeReleaseSettings(folder, { app: 'shop', settings });
   const compose = createCompose({
@@ -343,4 +345,9 @@ it('reviews a build that the running release has skipped', async () => {
   const next = { ...running, web: 'image: shop, build: { context: ., network: host }' };
   expect((await compare(running, next, true)).added).toBe('Service web is built with `network` set to host.');
   expect((await readReleaseSettings(join(dir, 'next')))?.settings.prebuilt).toEqual(['web']);
+});
+
+it("does not count the app's own proxy network as access to the node", async () => {
+  const running = { web: 'ports: ["2222:22"]' };
+  expect((await compare(running, { ...running, ownProxyNetwork: true }, true)).added).toBe('');
 });

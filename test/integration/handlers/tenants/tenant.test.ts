@@ -15,7 +15,7 @@ import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/D
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { createGit } from '../../../../src/git/git.ts';
 import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { createTenantNetworks } from '../../../../src/handlers/tenants/networks.ts';
+import { createManagedNetworks } from '../../../../src/handlers/tenants/managed-networks.ts';
 import { createNodeTenants } from '../../../../src/handlers/tenants/node-tenants.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
@@ -24,6 +24,7 @@ import { fakeContext } from '../../../support/context.ts';
 import { buildx, dockerTools, linkTenantPlugins, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { fakeKv } from '../../../support/fake-kv.ts';
 import { fakePeers } from '../../../support/peers.ts';
+import { SUBNETS_FROM_POOLS } from '../../../support/proxy-subnets.ts';
 import { actionsWith, type StepFakes } from '../../../support/steps.ts';
 import { pathOutsideStore, store, useStore } from '../../../support/store-fixture.ts';
 
@@ -89,7 +90,7 @@ function openNode(gitConfig: string) {
   const kv = fakeKv();
   kv.write(`covey/users/${anna.name}`, JSON.stringify({ role: 'tenant', limits }));
   const logger = createLogger({ level: 'silent' });
-  const networks = createTenantNetworks({ engine, caddy, logger });
+  const networks = createManagedNetworks({ engine, caddy, subnets: SUBNETS_FROM_POOLS, logger });
   const view = () => {
     const entries = [...kv.entries.values()].filter(({ key }) => key === `${APP_PREFIX}${name}`);
     const record = entries.map(({ value }) => ({ name, index: 1, record: parseRecord(name, value) }));

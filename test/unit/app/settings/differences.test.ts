@@ -31,7 +31,7 @@ describe('the differences from Compose in the summary', () => {
     ['a network name', onFront, front({ name: 'shared' }), ['network-name front']],
     ['the network of a proxy', onFront, front({ name: 'traefik', external: true }), ['proxy-network front']],
     ["Docker's bridge", { network_mode: 'bridge' }, {}, ['bridge-mode web']],
-    ['a forwarded port', publish('2222:22'), {}, ['shared-network web', 'client-address web']],
+    ['a forwarded port', publish('2222:22'), {}, ['own-proxy-network web', 'client-address web']],
     [
       'a port that Docker opens on every node',
       { ...publish('2222:22'), labels: { 'covey.nodes': 'all' } },
@@ -44,11 +44,17 @@ describe('the differences from Compose in the summary', () => {
       front({ name: 'cluster_default', external: true }),
       ['client-address web'],
     ],
-    ['a site', publish('80:80'), { domains }, ['shared-network web', 'proxied-requests web']],
+    ['a site', publish('80:80'), { domains }, ['own-proxy-network web', 'proxied-requests web']],
     [
       'a site on an internal network',
       { ...onFront, expose: ['80'] },
       { domains, ...front({ name: 'shop_front', internal: true }) },
+      ['own-proxy-network web', 'proxied-requests web'],
+    ],
+    [
+      'a site on an internal network in a release of 0.5.0',
+      { ...onFront, expose: ['80'] },
+      { domains, settings: { own_proxy_network: false }, ...front({ name: 'shop_front', internal: true }) },
       ['shared-network web', 'internal-network web', 'proxied-requests web'],
     ],
     ['a mounted file', bind(`${APP_ROOT}/nginx.conf`), {}, ['release-files web']],

@@ -8,11 +8,7 @@ import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { checkTenantPolicy, tenantComposeKeys } from '../../../../src/app/tenant/policy.ts';
 import { pinModel, unpinModel } from '../../../../src/docker/compose/pinned.ts';
 import { markAsPreview, toPreviewModel } from '../../../../src/docker/compose/preview.ts';
-import {
-  previewNetworkOwner,
-  withoutPreviewNetwork,
-  withPreviewNetwork,
-} from '../../../../src/docker/preview/network.ts';
+import { withoutPreviewNetwork, withPreviewNetwork } from '../../../../src/docker/preview/network.ts';
 import { checkPreview } from '../../../../src/engine/actions/inspect.ts';
 import { warningTexts } from '../../../support/warnings.ts';
 
@@ -175,7 +171,7 @@ describe('networks and names of a preview', () => {
     };
     const model = withPreviewNetwork(pinModel(preview({}, db), { images: {}, logLimits: undefined }));
     const { services, networks: own } = parseProjectModel(model);
-    expect(own?.cluster_default?.name).toBe(`covey-tenant-${previewNetworkOwner(model)}`);
+    expect(own?.cluster_default?.name).toBe(`covey-tenant-_preview-${project}`);
     expect(services.web?.external_links).toEqual(
       expect.arrayContaining(['Shop-DB', 'shop-db', 'sql'].map((name) => `db.${project}:${name}`)),
     );

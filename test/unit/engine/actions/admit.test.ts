@@ -32,15 +32,15 @@ async function admit({ runtimes = ['runc', 'runsc'], grows = true, error = '' })
 }
 
 it("creates the tenant's network, and checks the disk quota only if the app may grow", async () => {
-  expect(await admit({})).toEqual(['look at the disk', 'join alice']);
-  expect(await admit({ grows: false })).toEqual(['join alice']);
+  expect(await admit({})).toEqual(['look at the disk', 'join covey-tenant-alice']);
+  expect(await admit({ grows: false })).toEqual(['join covey-tenant-alice']);
 });
 
 it.each([
   ["does not have the tenant's runtime", { runtimes: ['runc'] }, /does not have the runtime runsc/],
   [
     'has no address pool left for the network',
-    { error: 'join alice' },
+    { error: 'join covey-tenant-alice' },
     /cannot create the network of tenant alice: no pool is left\./,
   ],
 ])('rejects the app if the node %s', async (_, overrides, message) => {

@@ -29,6 +29,7 @@ async function createSlave(apps: Record<string, TestApp>) {
     networks: [] as string[],
     paths: [] as string[],
     freeSubnets: 9,
+    partsPerSubnet: 1,
     isSubnetTaken: true,
     isMasterAlive: true,
     isDockerUp: true,
@@ -68,7 +69,8 @@ async function createSlave(apps: Record<string, TestApp>) {
         networks: () => query('networks', node.networks),
         networkProblem: (specs) =>
           query('probe', specs[0]?.subnets && node.isSubnetTaken ? 'Pool overlaps' : undefined),
-        freeSubnets: () => query('subnets', node.freeSubnets),
+        freeSubnets: (options) =>
+          query('subnets', node.freeSubnets * (options?.hasFixedRange ? node.partsPerSubnet : 1)),
         hasHostPath: (path) => query('path', node.paths.includes(path)),
         isInSwarm: () => query('swarm', false),
         publishedPorts: () => query('ports', [squatter]),
@@ -174,6 +176,12 @@ it('reports the apps of a master that each fit into the free subnets, but not to
   expect(Object.keys(await refresh())).toEqual(['shop', 'blog']);
 });
 
+it('lets the apps with settings of a master share one free subnet', async () => {
+  const { node, refresh } = await createSlave({ shop: {}, blog: {} });
+  Object.assign(node, { freeSubnets: 1, partsPerSubnet: 2 });
+  expect(await refresh()).toEqual({});
+});
+
 it('reports that Docker is down as the obstacle', async () => {
   const { node, refresh } = await createSlave({ shop: {} });
   node.isDockerUp = false;
@@ -184,10 +192,10 @@ it('queries Docker once for many apps, and probes again only if the networks hav
   const apps = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`app${at}`, {}]));
   const { node, refresh } = await createSlave(apps);
   const queriesOfRound = () => refresh().then(() => node.queries.splice(0).toSorted());
-  expect(await queriesOfRound()).toEqual(['disk', 'networks', 'probe', 'subnets']);
+  expect(await queriesOfRound()).toEqual(['disk', 'networks', 'probe', 'subnets', 'subnets']);
   expect(await queriesOfRound()).toEqual([]);
   node.index = 2;
-  expect(await queriesOfRound()).toEqual(['disk', 'networks', 'subnets']);
+  expect(await queriesOfRound()).toEqual(['disk', 'networks', 'subnets', 'subnets']);
   Object.assign(node, { index: 3, networks: ['new'] });
   expect(await queriesOfRound()).toContain('probe');
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { checkDiskQuota, createTenantDisks } from '../../../../src/handlers/tenants/disk-quota.ts';
-import { findConflictingAliases } from '../../../../src/handlers/tenants/networks.ts';
+import { findConflictingAliases } from '../../../../src/handlers/tenants/managed-networks.ts';
 
 const GIB = 1024 ** 3;
 const limits = limitsSchema.parse({ disk: 10 * GIB, images: 2 * GIB });

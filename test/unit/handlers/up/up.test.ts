@@ -450,6 +450,7 @@ describe('Up', () => {
     await cluster.up({ app: BLOG, adopt: true });
     expect(cluster.fetched()?.settings?.settings).toEqual({
       ...changeSettings(undefined, { paths }),
+      own_proxy_network: true,
       adopted: true,
       keeps_host_network: true,
       stores_configs: true,
@@ -509,6 +510,7 @@ describe('Deploy', () => {
     expect(cluster.fetched()).toMatchObject({ repo: git.repo, branch: 'cart' });
     expect(cluster.fetched()?.settings?.settings).toEqual({
       ...settings,
+      own_proxy_network: true,
       source: { kind: 'git', repo: git.repo, branch: 'cart' },
     });
     expect(messages).toContainEqual(

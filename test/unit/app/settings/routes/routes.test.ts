@@ -154,7 +154,7 @@ describe('a routed service', () => {
     const { model, release } = routeApp({ web: publish('8080:80') }, { domains });
     expect(model.services.web).toEqual({
       image: 'example/web:1',
-      networks: { default: null, cluster_default: null },
+      networks: { default: null, 'covey-proxy': null },
     });
     expect(release?.caddyfile).toContain('reverse_proxy shop-web-1:80');
   });
@@ -378,7 +378,7 @@ describe("a tenant's app with settings", () => {
     const { escaped } = routeApp(wordpress, { domains, top, owner: 'agency' });
     expect(pinModel(escaped, { images: {}, logLimits: undefined, tenant: { name: 'agency' } })).toMatchObject(
       {
-        networks: { cluster_default: { name: 'covey-tenant-agency' } },
+        networks: { 'covey-proxy': { name: 'covey-proxy-shop', external: true } },
       },
     );
   });
@@ -403,7 +403,7 @@ describe("a tenant's app with settings", () => {
     const { escaped } = routeApp({ example: publish('81:81') }, { domains, owner: 'agency', project: 'com' });
     expect(pinModel(escaped, { images: {}, logLimits: undefined, tenant: { name: 'agency' } })).toMatchObject(
       {
-        services: { example: { networks: { cluster_default: { aliases: ['example.com.covey.internal'] } } } },
+        services: { example: { networks: { 'covey-proxy': { aliases: ['example.com.covey.internal'] } } } },
       },
     );
   });

@@ -1,4 +1,4 @@
-import { isTenantNetwork, tenantNetworkOf } from '../../access/people.ts';
+import { isAppNetwork, isManagedNetwork } from '../../access/people.ts';
 import { tenantBridgeName } from '../../docker/compose/tenancy.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { offlineBridgeName } from '../../docker/offline/model.ts';
@@ -8,6 +8,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
+import type { ProxySubnets } from './proxy-subnets.ts';
 
 /**
  * How long a requested network may stay empty before it is removed. Its containers start in a later
@@ -15,13 +16,13 @@ import { createKeyedLock } from '../../volumes/keyed-lock.ts';
  */
 const UNUSED_GRACE_MS = 10 * 60_000;
 
-/** Manages the Docker network of each tenant on this node. */
-export interface TenantNetworks {
+/** Manages the Docker networks that Caddy shares with one tenant, one preview or one app with settings. */
+export interface ManagedNetworks {
   /**
-   * Creates a tenant's network if it is missing, and connects Caddy to it. Throws if Docker has no
+   * Creates such a network if it is missing, and connects Caddy to it. Throws if Docker has no
    * address range left.
    */
-  join(tenant: string, signal: AbortSignal | undefined): Promise<void>;
+  join(network: string, signal: AbortSignal | undefined): Promise<void>;
   /**
    * Keeps Caddy connected to the networks that have containers, even after its container is
    * recreated, and removes the unused networks. Runs until the signal aborts.
@@ -32,9 +33,10 @@ export interface TenantNetworks {
   ): Promise<void>;
 }
 
-export function createTenantNetworks({
+export function createManagedNetworks({
   engine,
   caddy,
+  subnets,
   logger,
   soon: graceMs = UNUSED_GRACE_MS,
 }: {
@@ -47,12 +49,14 @@ export function createTenantNetworks({
     | 'connect'
     | 'disconnect'
     | 'container'
+    | 'subnet'
   >;
   /** The name of Caddy's container. */
   caddy: string;
+  subnets: ProxySubnets;
   logger: Pick<Logger, 'warn'>;
   soon?: number;
-}): TenantNetworks {
+}): ManagedNetworks {
   /** When each network was last requested. It may not have a container yet. */
   const requestedAt = new Map<string, number>();
   const withLock = createKeyedLock();
@@ -62,7 +66,18 @@ export function createTenantNetworks({
 
   /** Caddy's container may be missing. `reconcile` connects it once it has been recreated. */
   async function connectCaddy(network: string, signal: AbortSignal | undefined): Promise<void> {
-    if (await engine.container(caddy, { signal })) await engine.connect(network, caddy, { signal });
+    const container = await engine.container(caddy, { signal });
+    if (container === undefined || network in container.endpoints) return;
+    const subnet = isAppNetwork(network) ? await engine.subnet(network, { signal }) : undefined;
+    await engine.connect(network, caddy, { address: subnet && subnets.proxyAddressIn(subnet), signal });
+  }
+
+  async function createNetwork(network: string, signal: AbortSignal | undefined): Promise<void> {
+    if (isOfflineProxyNetwork(network))
+      return engine.createNetwork(network, { bridge: offlineBridgeName(network), offline: {}, signal });
+    // The network is internal, so a service reaches the internet only if its own networks do.
+    const internal = isAppNetwork(network) && { internal: { subnet: await subnets.choose(network, signal) } };
+    await engine.createNetwork(network, { bridge: tenantBridgeName(network), ...internal, signal });
   }
 
   async function reconcileNetwork(
@@ -87,9 +102,9 @@ export function createTenantNetworks({
   }
 
   async function reconcileAll(containers: readonly Container[], signal: AbortSignal): Promise<void> {
-    const existing = (await engine.networks({ signal })).filter(isTenantNetwork);
+    const existing = (await engine.networks({ signal })).filter(isManagedNetwork);
     const joined = await engine.containersByNetwork({ signal });
-    for (const network of new Set([...existing, ...[...joined.keys()].filter(isTenantNetwork)]))
+    for (const network of new Set([...existing, ...[...joined.keys()].filter(isManagedNetwork)]))
       await reconcileNetwork(
         network,
         { exists: existing.includes(network), attached: joined.get(network) ?? [] },
@@ -103,15 +118,10 @@ export function createTenantNetworks({
   }
 
   return {
-    join: (tenant, signal) => {
-      const network = tenantNetworkOf(tenant);
+    join: (network, signal) => {
       const work = async () => {
         requestedAt.set(network, Date.now());
-        const options = isOfflineProxyNetwork(network)
-          ? { bridge: offlineBridgeName(network), offline: {} }
-          : { bridge: tenantBridgeName(network) };
-        if (!(await engine.networks({ signal })).includes(network))
-          await engine.createNetwork(network, { ...options, signal });
+        if ((await engine.subnet(network, { signal })) === undefined) await createNetwork(network, signal);
         await connectCaddy(network, signal);
       };
       return serialized(work, signal);
@@ -122,7 +132,7 @@ export function createTenantNetworks({
         serialized(() => reconcileAll(current, signal), signal).catch((thrown) => {
           // The next change or the next periodic pass retries.
           if (!signal.aborted)
-            logger.warn(`Cannot reconcile the tenant networks: ${asCoveyError(thrown).message}`);
+            logger.warn(`Cannot reconcile Caddy's networks: ${asCoveyError(thrown).message}`);
         });
       const onChanges = async () => {
         for await (const each of containers.changes(signal)) await attempt(each);
@@ -135,7 +145,7 @@ export function createTenantNetworks({
 }
 
 /**
- * Returns the containers on tenant networks that have the name of another project's container as an
+ * Returns the containers on managed networks that have the name of another project's container as an
  * alias, each with the aliases that it may keep. While the other container is down, Caddy would
  * send its requests to the one with the alias.
  */
@@ -147,7 +157,7 @@ export function findConflictingAliases(
     Object.entries(container.aliases).flatMap(([network, all]) => {
       const isConflicting = (alias: string) =>
         (owners.get(alias.toLowerCase()) ?? container.project) !== container.project;
-      if (!isTenantNetwork(network) || !all.some(isConflicting)) return [];
+      if (!isManagedNetwork(network) || !all.some(isConflicting)) return [];
       return [{ container, network, aliases: all.filter((alias) => !isConflicting(alias)) }];
     }),
   );
