@@ -1,5 +1,6 @@
 import type { ContainerPort, PortProtectionRule, ProtectionRule } from '../protection.ts';
 import type { AppRecord } from '../record.ts';
+import { closedHostPortsOf } from './host-ports.ts';
 import { routesOf } from './record-routes.ts';
 import type { AppRoutes, PortRoute } from './routes.ts';
 
@@ -11,6 +12,8 @@ export interface AppAccess {
   readonly rules: readonly ProtectionRule[];
   readonly portRules: readonly PortProtectionRule[];
   readonly closedPorts: readonly ContainerPort[];
+  /** The ports on the host network that covey closes. They follow from the other fields of the record. */
+  readonly closedHostPorts: readonly ContainerPort[];
 }
 
 /** The access before an app's first deploy. */
@@ -20,6 +23,7 @@ export const NO_ACCESS: AppAccess = {
   rules: [],
   portRules: [],
   closedPorts: [],
+  closedHostPorts: [],
 };
 
 export const accessOf = (record: AppRecord): AppAccess => ({
@@ -28,6 +32,7 @@ export const accessOf = (record: AppRecord): AppAccess => ({
   rules: record.protection ?? [],
   portRules: record.port_protection ?? [],
   closedPorts: record.closed_ports ?? [],
+  closedHostPorts: closedHostPortsOf(record).map((each) => ({ ...each })),
 });
 
 /** Returns the record with the rules and the closed ports of `access`. Empty lists are left out. */

@@ -2,6 +2,7 @@
 import { nodePorts } from '../../lib/node-ports.ts';
 import { coversHost, EVERY_SITE, splitProtectedSite } from '../../render/protection.ts';
 import type { AppRecord } from '../record.ts';
+import { namesPort } from './names.ts';
 import { routesOf } from './record-routes.ts';
 import type { SiteRoute } from './routes.ts';
 
@@ -34,26 +35,34 @@ const leadsTo = (a: HostPort, b: HostPort): boolean => a.service === b.service &
 
 /**
  * Returns the ports on the host network that covey closes: those behind a restricted site, and those that
- * have lost such a site while the app still has rules. Only the node's own programs, its proxy and the
+ * have lost such a site. Only the node's own programs, its proxy and the
  * app's containers can connect to them. The ports of SSH and of covey itself are never closed.
  */
 export function closedHostPortsOf(record: AppRecord): HostPort[] {
   // Deriving the routes of an old record is slow, and only an app with settings has sites on the host network.
   if (!record.settings && !record.protection) return [];
-  const former = record.protection?.some((rule) => !rule.public) ? (record.former_host_ports ?? []) : [];
   const ports = [
     ...routesOf(record).sites.filter((site) => site.on_host && isRestricted(record, site)),
-    ...former.filter(({ service }) => mayBeOnHost(record, service)),
+    ...(record.former_host_ports ?? []).filter(({ service }) => mayBeOnHost(record, service)),
   ].filter(({ port }) => port !== SSH_PORT && !nodePorts.has(port));
   return ports
     .filter((each, index) => ports.findIndex((other) => leadsTo(other, each)) === index)
     .map(({ service, port }) => ({ service, port }));
 }
 
-/** Returns the next record with the closed ports of the old one to which none of its own sites leads. */
-export function withFormerHostPorts(next: AppRecord, old: AppRecord | undefined): AppRecord {
+/**
+ * Returns the next record with the closed ports of the old one to which none of its own sites leads.
+ * @param opens the entrances that the command opens on purpose
+ */
+export function withFormerHostPorts(
+  next: AppRecord,
+  old: AppRecord | undefined,
+  opens: readonly string[] = [],
+): AppRecord {
   const former = (old ? closedHostPortsOf(old) : []).filter(
-    (port) => !routesOf(next).sites.some((site) => leadsTo(site, port)),
+    (each) =>
+      !routesOf(next).sites.some((site) => leadsTo(site, each)) &&
+      !opens.some((name) => namesPort(name, each.port)),
   );
   if (former.length === 0 && !next.former_host_ports) return next;
   return { ...next, former_host_ports: former.length > 0 ? former.map((each) => ({ ...each })) : null };

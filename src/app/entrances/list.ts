@@ -18,7 +18,7 @@ export interface IncomingLink extends ContainerPort {
 }
 
 /** The name of the entrance of a service on the node's network. */
-export const HOST_NETWORK = 'host-network';
+const HOST_NETWORK = 'host-network';
 
 /** Returns every way to reach an app's containers, and who is admitted to each. */
 export function listEntrances(access: AppAccess, links: readonly IncomingLink[] = []): Entrance[] {
@@ -27,6 +27,16 @@ export function listEntrances(access: AppAccess, links: readonly IncomingLink[] 
     ...sites.flatMap((route) => siteEntrances(route, access)),
     ...ports.flatMap((route) => portEntrances(route, access)),
     ...networks.map(networkEntrance),
+    ...access.closedHostPorts.map(
+      ({ service, port }): Entrance => ({
+        kind: 'host-network',
+        name: String(port),
+        service,
+        port,
+        clients: 'node',
+        conditions: [],
+      }),
+    ),
     ...links.map(
       ({ client, service, port }): Entrance => ({
         kind: 'link',

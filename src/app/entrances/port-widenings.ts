@@ -129,7 +129,7 @@ export function networkWidenings(change: AccessChange, access: AppAccess, lists:
     isPrivate(service) || limited.some((each) => each.service === service);
   return lists.after.flatMap((entrance): Widening[] => {
     const { kind, name, service } = entrance;
-    if (kind !== 'network' && kind !== 'host-network') return [];
+    if ((kind !== 'network' && kind !== 'host-network') || entrance.clients === 'node') return [];
     const earlier = lists.before.filter((each) => each.kind === kind && each.name === name);
     const isKnown = before.services.includes(service);
     if (earlier.some((each) => each.service === service || !isKnown)) return [];

@@ -3,6 +3,7 @@ import type { AppRecord } from '../record.ts';
 import { type AppAccess, accessOf, isClosedRoute, leadsTo, NO_ACCESS, withAccess } from './access.ts';
 import { withBoundRules, withRenamedServices } from './binding.ts';
 import type { AccessChange } from './change.ts';
+import { withFormerHostPorts } from './host-ports.ts';
 import { withInheritedRules } from './inheritance.ts';
 import type { AppRoutes } from './routes.ts';
 
@@ -39,7 +40,8 @@ export function accessChangeOf(request: AccessRequest): AccessChange {
 
 /** Returns the record with the rules that its new hosts and ports inherit, and the change to check. */
 export function inheritAccess(request: AccessRequest): { record: AppRecord; change: AccessChange } {
-  const { next, isCopy = false } = request;
+  const { old, opens, isCopy = false } = request;
+  const next = withFormerHostPorts(request.next, old, opens);
   const change = accessChangeOf(request);
   return { record: withAccess(next, withInheritedRules(change, accessOf(next), { isCopy })), change };
 }

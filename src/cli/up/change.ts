@@ -3,7 +3,7 @@ import type { SettingsReply__Output as SettingsReply } from '../../generated/cov
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { loadAppSettings, resolveAppName } from '../names/resolve.ts';
-import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
+import { openOption, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { deployWithSettings, type UpOperationFlags } from './deploy.ts';
 
@@ -16,6 +16,10 @@ export function addUpOperationFlags(command: Command): Command {
     .option('--request-id <id>', REQUEST_ID_HELP);
 }
 
+/** A changed domain or variable can open an entrance, which needs consent. */
+export const addSettingChangeFlags = (command: Command): Command =>
+  addUpOperationFlags(command).addOption(openOption());
+
 /** Changes the settings of an existing app, and deploys its running commit with them. */
 export async function runSettingsChange(
   command: Command,
@@ -26,7 +30,8 @@ export async function runSettingsChange(
     const name = await resolveAppName(app, session);
     const stored = await loadAppSettings(name, session);
     if (!stored.hasSettings) throw noSettingsError(name);
-    const request = { ...(await changesFor(stored, session)), app: name };
+    const { open } = command.opts<{ open?: string[] }>();
+    const request = { ...(open && { open }), ...(await changesFor(stored, session)), app: name };
     await deployWithSettings(session, request, { ...command.opts<UpOperationFlags>(), stored });
   });
 }

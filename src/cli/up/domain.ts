@@ -3,7 +3,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { APP_HELP } from '../options.ts';
 import { sanitizeLine } from '../output.ts';
-import { addUpOperationFlags, runSettingsChange } from './change.ts';
+import { addSettingChangeFlags, addUpOperationFlags, runSettingsChange } from './change.ts';
 import { domainCheckCommand } from './domain-check.ts';
 import { domainListCommand } from './domain-list.ts';
 import { DOMAIN_SYNTAX } from './flags.ts';
@@ -70,7 +70,7 @@ function addCommand(): Command {
 }
 
 function removeCommand(): Command {
-  return addUpOperationFlags(new Command('remove'))
+  return addSettingChangeFlags(new Command('remove'))
     .description('stop serving an app at some of its domains')
     .argument('<app>', APP_HELP)
     .argument('<domains...>', 'domains, each as HOST[/PATH]')

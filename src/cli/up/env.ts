@@ -8,7 +8,7 @@ import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { APP_HELP, collectRepeatedOption } from '../options.ts';
 import { formatTable } from '../output.ts';
 import { readSecretValue } from '../secrets/value.ts';
-import { addUpOperationFlags, runSettingsChange } from './change.ts';
+import { addSettingChangeFlags, runSettingsChange } from './change.ts';
 import { parseAssignment, toRequestVariables } from './variable-arguments.ts';
 
 const help = `
@@ -71,7 +71,7 @@ function setCommand(): Command {
       'set a variable to a random value, unless it has one (repeatable)',
       collectRepeatedOption,
     );
-  return addUpOperationFlags(command)
+  return addSettingChangeFlags(command)
     .addHelpText('after', setHelp)
     .action(async (app: string, texts: string[], { generate = [] }: { generate?: string[] }) => {
       if (texts.length + generate.length === 0)
@@ -96,7 +96,7 @@ async function readValue(name: string, signal: AbortSignal): Promise<string> {
 }
 
 function removeCommand(): Command {
-  return addUpOperationFlags(new Command('remove'))
+  return addSettingChangeFlags(new Command('remove'))
     .description('remove variables')
     .argument('<app>', APP_HELP)
     .argument('<names...>', 'variables, each as [SERVICE:]NAME')
@@ -125,7 +125,7 @@ function variableListText({ app, variables }: SettingsReply): string {
 }
 
 function importCommand(): Command {
-  return addUpOperationFlags(new Command('import'))
+  return addSettingChangeFlags(new Command('import'))
     .description('set the variables of an env file')
     .argument('<app>', APP_HELP)
     .argument('<file>', 'file in the format of .env')

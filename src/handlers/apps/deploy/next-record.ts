@@ -1,6 +1,5 @@
 import { resolveBalancedNodes } from '../../../app/definition/balanced.ts';
 import { schedulesOf } from '../../../app/definition/schedules.ts';
-import { withFormerHostPorts } from '../../../app/entrances/host-ports.ts';
 import { withStoredRoutes } from '../../../app/entrances/record-routes.ts';
 import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
@@ -79,7 +78,7 @@ export function nextRecord(input: {
     commit: release.commit,
     ...(owner !== undefined && { owner, takes: release.takes ?? existing?.record.takes ?? null }),
   };
-  return withFormerHostPorts(withStoredRoutes(record, release.routes), old);
+  return withStoredRoutes(record, release.routes);
 }
 
 /** Adds the release's data paths to the settings, so that no later release treats them as code. */

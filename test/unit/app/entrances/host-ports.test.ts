@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { closedHostPortsOf, withFormerHostPorts } from '../../../../src/app/entrances/host-ports.ts';
+import { inheritAccess } from '../../../../src/app/entrances/record-change.ts';
 import { withStoredRoutes } from '../../../../src/app/entrances/record-routes.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
+import { admissionsOf } from '../../../support/simulated-app.ts';
 
 const HOME = [{ service: 'home', port: 8123 }];
 const rule = (site: string, fields = {}) => ({ protection: [{ site, id: 'a1', ...fields }] });
@@ -43,11 +45,17 @@ it.each<[string, boolean, object[]]>([
   expect(closedHostPortsOf(recordOf(...fields))).toEqual(isClosed ? HOME : []);
 });
 
-it('a port stays closed without its domain, while the app has rules and the service is on the host network', () => {
+it('a port stays closed without its domain, until it is opened or the service leaves the host network', () => {
   const removed = withFormerHostPorts(recordOf(rule('*')), recordOf(site(), rule('*')));
   const redeployed = withFormerHostPorts({ ...removed }, removed);
   expect([removed, redeployed].map(closedHostPortsOf)).toEqual([HOME, HOME]);
-  expect(closedHostPortsOf({ ...removed, protection: null })).toEqual([]);
+  expect(closedHostPortsOf({ ...removed, protection: null })).toEqual(HOME);
+  expect(closedHostPortsOf(withFormerHostPorts({ ...removed }, removed, ['8123']))).toEqual([]);
   expect(closedHostPortsOf(withStoredRoutes(removed, { sites: [], ports: [], networks: [] }))).toEqual([]);
   expect(withFormerHostPorts({ ...removed, ...site() }, removed).former_host_ports).toBeNull();
+});
+
+it('a copy without the domain has the port closed too, and its list of entrances shows that', () => {
+  const request = { old: recordOf(site(), rule('*')), next: recordOf(rule('*')), isCopy: true };
+  expect(admissionsOf(inheritAccess(request))).toEqual({ 8123: 'node' });
 });
