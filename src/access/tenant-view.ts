@@ -52,8 +52,12 @@ export const isPlainAppName = (name: string): boolean => /^[a-z0-9-]+$/.test(nam
 /** The fields whose value can be the name of another app. */
 const APP_NAME_FIELDS = ['app', 'apps', 'subject'];
 
-/** The fields of an entrance that have one of a few fixed values. */
-const ENTRANCE_CONSTANT_FIELDS = ['kind', 'clients', 'method'];
+/** The fixed values of an entrance's fields. They stay, even if another app has such a word as its name. */
+const ENTRANCE_CONSTANTS: Readonly<Record<string, readonly string[]>> = {
+  kind: ['site', 'path', 'port', 'haproxy', 'host-network', 'link', 'network'],
+  clients: ['anyone', 'node', 'apps', 'nobody'],
+  method: ['password', 'sign-in', 'addresses', 'project'],
+};
 
 const OTHER_APP = 'another app';
 const OTHER_REPOSITORY = 'another repository';
@@ -114,7 +118,7 @@ export function createTenantView(
     redactField: (text, path, parent = {}) => {
       const field = path.at(-1) ?? '';
       if (path.includes('entrances')) {
-        if (ENTRANCE_CONSTANT_FIELDS.includes(field)) return text;
+        if (ENTRANCE_CONSTANTS[field]?.includes(text)) return text;
         if (field === 'name' && 'kind' in parent && parent.kind === 'link')
           return names.has(text) ? text : '';
       }

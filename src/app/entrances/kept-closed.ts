@@ -28,7 +28,7 @@ function keptClosedWarning(app: string, widenings: readonly Widening[]): Problem
   const fix = entrance.site
     ? `To serve it, run \`covey domain add ${app} ${shellQuote(name)}\`.`
     : cause === 'allowlist'
-      ? `To open it to everyone, run \`covey domain unprotect ${app} ${rulePort}\`, and deploy with \`${publishing}\`.`
+      ? `To open it to everyone, run \`covey domain unprotect ${app} ${shellQuote(String(rulePort))}\`, and deploy with \`${publishing}\`.`
       : `To open it, deploy with \`${publishing}\`.`;
   const subject = `${entrance.site ? 'The domain' : 'Port'} ${name} of service ${entrance.service}`;
   const message = `${subject} stays closed, because ${REASONS[cause]}.`;

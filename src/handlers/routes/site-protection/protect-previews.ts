@@ -8,6 +8,7 @@ import type { OperationRequest } from '../../../engine/operations/request.ts';
 import { createPlanBuilder } from '../../../engine/plan.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
+import { shellQuote } from '../../../lib/shell-quote.ts';
 import { withRulesOfOriginal } from './copies.ts';
 import { ruleChangeOf } from './rule-change.ts';
 
@@ -45,13 +46,13 @@ export async function protectPreviews(
   for (const [index, result] of results.entries()) {
     if (result.status === 'fulfilled') continue;
     const { code, message } = asCoveyError(result.reason);
-    const preview = previews[index];
+    const preview = previews[index] ?? '';
     throw new CoveyError(
       code,
       joinSentences([`${request.app} has the rule, but its preview ${preview} does not.`, message]),
       {
         cause: result.reason,
-        hint: `Give ${preview} the same rule, or run \`covey destroy ${preview}\`.`,
+        hint: `Give ${preview} the same rule, or run \`covey app destroy ${shellQuote(preview)}\`.`,
       },
     );
   }

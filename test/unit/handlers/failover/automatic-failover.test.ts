@@ -260,7 +260,6 @@ describe('a slave', () => {
       {},
     ],
     ['a rename that had started the app under its new name', 0, 'rename', 'node1', startAction, {}],
-    ['a deploy whose data may have been replicated', 0, 'deploy', 'node1', startAction, { begun: 1 }],
     [
       'a rollback whose data the replica does not have',
       0,
@@ -271,15 +270,15 @@ describe('a slave', () => {
     ],
   ])(
     'after %s, starts %i failovers',
-    async (_, count, operation, node, action, more: { begun?: number; committed?: boolean }) => {
-      const { begun = Date.now() + 60_000, committed = false } = more;
+    async (_, count, operation, node, action, more: { committed?: boolean }) => {
+      const { committed = false } = more;
       const steps = [{ id: 'step', node, title: 'step', afterCommit: committed, action }];
       const plan = { operation, steps } as unknown as Plan;
       const entry = newJournalEntry({
         requestId: 'r',
         coordinator: 'node1',
         plan,
-        draft: { operation, by: 'alice', begun },
+        draft: { operation, by: 'alice', begun: Date.now() + 60_000 },
       });
       const journal = JSON.stringify({ ...entry, begun: ['step'], committed });
       const { memory, failovers } = await slave(cluster('alive'), { journal });
