@@ -22,8 +22,6 @@ const serviceRoutesSchema = z.object({
   /** The same as data, with an entry for each container port of a site. Version 0.5.0 stored neither list. */
   sites: z.array(generatedSiteSchema).optional(),
   ports: z.array(z.object({ entry: z.string(), published: z.int(), target: z.int() })).optional(),
-  /** The keys of the external networks that the service joins only for the proxies. */
-  addedNetworks: z.array(z.string()).optional(),
   /** The variables of the service that are meant for the program in it, and not for covey. */
   ignored: z.array(z.enum(ROUTE_VARIABLES)).optional(),
   /** The `container_name` that became an alias. A hand-written CADDYFILE may refer to it. */

@@ -1,7 +1,7 @@
 import type { AppAccess } from './access.ts';
 import type { Entrance } from './entrance.ts';
 
-/** What an operation starts from, and what its command asks for. */
+/** The access before an operation, and the entrances that its command opens. */
 export interface AccessChange {
   /** The app's current access. For a copy, it is that of the original. Its rules are bound to services. */
   readonly before: AppAccess;

@@ -1,4 +1,4 @@
-import { CLUSTER_NETWORK } from '../../access/people.ts';
+import { appNetworkOf, CLUSTER_NETWORK } from '../../access/people.ts';
 import { unlessInvalid } from '../../lib/errors.ts';
 import { mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
@@ -36,7 +36,9 @@ export function describeRoutes({ config, project, isPreview }: RouteSource): App
       Object.keys(config.services).flatMap((name) => sitesDefinedBy(config, name, containers)),
     ),
     ports: distinctRoutes(ports.map((port) => (isStore(port) ? { ...port, is_database: true } : port))),
-    networks: isPreview ? [] : running.flatMap(([name]) => sharedNetworksOf(config, name, containers)),
+    networks: isPreview
+      ? []
+      : running.flatMap(([name]) => sharedNetworksOf({ config, project }, name, containers)),
   };
 }
 
@@ -104,13 +106,17 @@ function otherPortsOf(config: ProjectModel, name: string, service: ProjectServic
   }));
 }
 
-function sharedNetworksOf(config: ProjectModel, service: string, containers: Containers): NetworkRoute[] {
+/** The app's own proxy network is omitted, because only Caddy shares it. */
+function sharedNetworksOf(
+  { config, project }: RouteSource,
+  service: string,
+  containers: Containers,
+): NetworkRoute[] {
   const { network_mode: mode, networks } = config.services[service] ?? {};
-  const added = generatedRoutesOf(config)[service]?.addedNetworks ?? [];
   const joined = Object.keys(networks ?? {}).flatMap((key) => {
     const { name, external, driver } = config.networks?.[key] ?? {};
     const isShared = external || name === CLUSTER_NETWORK || (driver ?? 'bridge') !== 'bridge';
-    return isShared && !added.includes(key) ? [name ?? key] : [];
+    return isShared && name !== appNetworkOf(project) ? [name ?? key] : [];
   });
   const isOwnMode =
     !mode ||

@@ -16,7 +16,7 @@ export interface AccessRequest {
   runningRoutes?: AppRoutes | undefined;
   opens?: readonly string[] | undefined;
   isReplay?: boolean | undefined;
-  /** `next` is another app than `old`. */
+  /** `next` is a different app from `old`. */
   isCopy?: boolean | undefined;
   /** The requester may deploy code, but may not decide who is admitted. */
   isCodeOnly?: boolean | undefined;

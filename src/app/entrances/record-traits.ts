@@ -1,4 +1,4 @@
-// The properties of an app's sites that are no routes. A handwritten CADDYFILE decides them.
+// The properties of an app's sites that are not routes. A handwritten CADDYFILE decides them.
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { describeCaddyfile } from '../../render/caddyfile/describe.ts';
 import { withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';

@@ -1,6 +1,6 @@
 import type { ProjectModel } from '../compose/model.ts';
 import { escapeText, mapModelStrings, unescapeText } from '../definition/model-text.ts';
-import { generatedRoutesOf, ROUTES_KEY } from '../definition/service-routes.ts';
+import { ROUTES_KEY } from '../definition/service-routes.ts';
 import { joinProxyNetwork } from '../proxy-networks.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
@@ -25,7 +25,7 @@ export function applySettings(source: ProjectModel, context: SettingsContext): P
   const routes = context.settings.data_only
     ? { model: withForwardedPorts(source, context), summary: {} }
     : withRoutes(source, context);
-  const data = withProtectedData(withAddedNetworks(routes.model, source), context);
+  const data = withProtectedData(routes.model, context);
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapModelStrings(routes.summary, unescapeText));
   const differences = findModelDifferences({
@@ -42,20 +42,6 @@ export function applySettings(source: ProjectModel, context: SettingsContext): P
   ]);
   const final = withPrebuiltImages({ model: data.model, summary }, source, context);
   return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };
-}
-
-/** Notes the external networks that the source does not declare for a service. They are not its entrances. */
-function withAddedNetworks(model: ProjectModel, source: ProjectModel): ProjectModel {
-  const routes = generatedRoutesOf(model);
-  const changed = Object.entries(model.services).flatMap(([name, { networks }]) => {
-    const addedNetworks = Object.keys(networks ?? {}).filter(
-      (key) => model.networks?.[key]?.external && !Object.hasOwn(source.services[name]?.networks ?? {}, key),
-    );
-    return addedNetworks.length > 0 ? [[name, { ...routes[name], addedNetworks }]] : [];
-  });
-  return changed.length > 0
-    ? { ...model, [ROUTES_KEY]: { ...routes, ...Object.fromEntries(changed) } }
-    : model;
 }
 
 /** Returns the model of an app without settings, minus any keys that imitate applied settings. */

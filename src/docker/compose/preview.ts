@@ -100,7 +100,6 @@ export function toPreviewModel(
         sites: rename,
         HAPROXY: omitKey,
         ports: omitKey,
-        addedNetworks: allowKey,
         hostPorts: omitKey,
         ignored: allowKey,
         alias: allowKey,

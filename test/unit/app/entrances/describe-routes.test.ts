@@ -85,6 +85,14 @@ test('lists the ports that Docker publishes, also if it chooses them or on sever
   ]);
 });
 
+test('lists cluster_default for an app of 0.5.0 that has not left it yet', () => {
+  const { release } = routeApp(
+    { web: {}, db: {} },
+    { domains: ['shop.test=web:80'], settings: { own_proxy_network: false } },
+  );
+  expect(release?.routes?.networks).toEqual([{ kind: 'network', name: 'cluster_default', service: 'web' }]);
+});
+
 test('lists the networks that containers outside the app can use', () => {
   const services = {
     a: { networks: { own: null, shared: null, lan: null } },
