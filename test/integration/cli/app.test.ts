@@ -247,6 +247,7 @@ describe('covey move', () => {
         noSlave: false,
         discardWrites: false,
         convertDatabases: false,
+        open: [],
         trial: null,
         rehearsal: null,
         rehearsalId: '',

@@ -47,6 +47,7 @@ const defaults = {
   requestId: '',
   discardWrites: false,
   convertDatabases: false,
+  open: [],
 };
 
 async function startRollbackPeer() {

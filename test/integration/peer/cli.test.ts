@@ -59,6 +59,7 @@ describe('deploy', () => {
         noSlave: false,
         discardWrites: false,
         convertDatabases: false,
+        open: [],
         trial: null,
         rehearsal: null,
         rehearsalId: '',

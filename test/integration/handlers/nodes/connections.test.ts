@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { parseRecord } from '../../../../src/app/record.ts';
 import { pingConsulAgent } from '../../../../src/consul/gossip-ping.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import {
@@ -26,6 +27,10 @@ const MEMBERS: Member[] = [
 const HAPROXY = {
   db: { frontend: { mode: 'tcp', bind: ['*:5432'] }, backends: [{ ct: 'db', port: 5432, peer_port: 5432 }] },
 };
+const RECORD = parseRecord(
+  'shop',
+  JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n2', ct: { db: 'db' }, haproxy: HAPROXY }),
+);
 const namespace = `covey-${randomBytes(4).toString('hex')}`;
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'n1', role: 'peer' } } as const;
@@ -51,7 +56,7 @@ const depsOf = (node: string, overrides: Partial<ConnectionDeps> = {}): Connecti
   peerPort: 7700,
   consulDataDirectory: join(directory, node),
   isWitness: () => false,
-  view: () => ({ apps: [{ name: 'shop', index: 1, record: { master: 'n2', haproxy: HAPROXY } as never }] }),
+  view: () => ({ apps: [{ name: 'shop', index: 1, record: RECORD }] }),
   peer: fakePeers({
     ProbeNode: (other, request) =>
       probeNodeHandler(depsOf(other, overrides))(request as never, call) as never,
