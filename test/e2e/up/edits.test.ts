@@ -55,9 +55,11 @@ async function runSequence(node: string, { first, actions }: Sequence, expect: E
       const before = withoutTasks(await app.observe(project));
       if (action.kind === 'failure') await app.deploy(action.project, [], FAILED);
       else {
+        // A rollback reopens a port or a network that the edit has removed only on request.
+        const flags = (await app.openEntrances()).flatMap((entrance) => ['--open', entrance]);
         await expectAsPlanned(() => app.deploy(action.project));
         await app.marks('later');
-        await app.covey(['rollback', name, '--yes']);
+        await app.covey(['rollback', name, '--yes', ...flags]);
       }
       expect(differences(before, withoutTasks(await app.observe(project))), 'the earlier containers').toEqual(
         [],

@@ -84,6 +84,12 @@ export function editedApp(laptop: Laptop, node: string, name: string) {
       );
     },
 
+    /** Returns the names of the entrances that admit some clients. */
+    async openEntrances(): Promise<string[]> {
+      const { entrances } = JSON.parse(await laptop.covey(name, 'domain', 'list', name, '--json'));
+      return entrances.flatMap((entrance) => (entrance.clients === 'nobody' ? [] : entrance.name));
+    },
+
     /** Returns the IDs and start times of each service's containers. */
     async runs(): Promise<Record<string, string>> {
       const format = '{{index .Config.Labels "com.docker.compose.service"}} {{.Id}} {{.State.StartedAt}}';
