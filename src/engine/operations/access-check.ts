@@ -13,6 +13,11 @@ import type { Plan } from '../plan.ts';
 import type { RecordUpdate } from './change.ts';
 import type { OperationRequest } from './request.ts';
 
+interface Requester {
+  app: string;
+  deployScope?: OperationRequest['deployScope'] | undefined;
+}
+
 /** An error names at most this many entrances. */
 const MAX_NAMED = 10;
 
@@ -44,10 +49,16 @@ export function checkAccess(
   };
 }
 
-function wideningError(
-  { app, deployScope }: Pick<OperationRequest, 'app' | 'deployScope'>,
-  all: readonly Widening[],
-): CoveyError {
+/**
+ * Runs the same check before a deploy inspects its nodes and builds its images.
+ * @throws CoveyError `refused`, or `denied` for a deploy token
+ */
+export function assertAccessKept(request: Requester, change: AccessChange, record: AppRecord): void {
+  const widenings = findWidenings(change, accessOf(record));
+  if (widenings.length > 0) throw wideningError(request, widenings);
+}
+
+function wideningError({ app, deployScope }: Requester, all: readonly Widening[]): CoveyError {
   const widenings = [...new Map(all.map((each) => [each.entrance.name, each])).values()].slice(0, MAX_NAMED);
   const message = joinSentences(widenings.map((each) => describeWidening(app, each)));
   if (deployScope)

@@ -9,6 +9,7 @@ import { reportedPeers } from '../../../cluster/node-support.ts';
 import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
 import { redactError, tenantViewOf } from '../../../cluster/tenant-view.ts';
 import { liveMemberNames } from '../../../cluster/view.ts';
+import { assertAccessKept } from '../../../engine/operations/access-check.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { assertNoPendingRename } from '../../../engine/operations/pending-rename.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
@@ -133,6 +134,7 @@ async function prepareDeploy(
     release = await inspect(await fetchRelease(deps, current));
     adjusted = withClosedEntrances(current, release);
   }
+  assertAccessKept(operation, release.access, release.record);
   const nodes = await reconsiderNodes(deps, release);
   if (nodes?.master === spec.master)
     release = await admitRelease(deps, { ...release, spec: { ...current.spec, ...nodes } });
