@@ -5,7 +5,7 @@ import { withBoundRules, withRenamedServices } from './binding.ts';
 import type { AccessChange } from './change.ts';
 import { withFormerHostPorts } from './host-ports.ts';
 import { withInheritedRules } from './inheritance.ts';
-import type { AppRoutes } from './routes.ts';
+import type { AppRoutes, PortRoute } from './routes.ts';
 
 /** The parts of an operation that concern access. */
 export interface AccessRequest {
@@ -72,9 +72,12 @@ function completeAccessOf(old: AppRecord, { next, runningRoutes, isCopy }: Acces
     ? access.routes.sites.map(({ service, port }) => ({ service, port }))
     : [];
   const guarded = old.commit === next.commit ? [] : access.portRules.flatMap(({ targets = [] }) => targets);
+  // An adoption gives HAProxy the ports that Docker has published.
+  const wasUnlisted = ({ is_proxied: isProxied, kind }: PortRoute) =>
+    !isProxied || (kind === 'port' && !old.settings);
   const assumed = ports.filter(
     (route) =>
-      !route.is_proxied &&
+      wasUnlisted(route) &&
       !isClosedRoute(route) &&
       ![...guarded, ...replaced].some((each) => leadsTo(route, each)),
   );

@@ -61,7 +61,7 @@ export function forwardedPortWarnings({ old, record, release }: AdmittedDeploy):
     if (reach !== 'every-node' || !added.includes(first)) return [];
     return createWarning('port-forwarded', {
       subject: `${service}:${published}/${protocol}`,
-      message: `Port ${published} of service ${service} becomes reachable on every node, not only on ${old.master}. HAProxy opens it instead of Docker, so the nodes' firewall rules, such as those of ufw, now apply to it, and rules in DOCKER-USER no longer do. The container no longer sees the client's address.`,
+      message: `Port ${published} of service ${service} becomes reachable on every node, not only on ${old.master}. HAProxy opens it instead of Docker, so the nodes' firewall rules, such as those of ufw, now apply to it, and rules in DOCKER-USER no longer do.`,
       fix: `On every node, allow the port for its clients and for the other nodes only. To close it instead, add \`--unpublish ${first}\`.`,
     });
   });

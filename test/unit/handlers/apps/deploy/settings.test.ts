@@ -163,16 +163,17 @@ describe('an adoption', () => {
       reach,
     });
     // Docker publishes port 7000, as it does for a service on several nodes.
-    const ports = [port('5432', 'every-node'), port('7000', 'every-node'), port('9000', 'loopback')];
-    const inspected = { summary: appSummarySchema.parse({ ports }), haproxy: generatedHaproxy('shop', 5432) };
-    const warningsFor = async (old: object) =>
-      (await deploy({ old, inspected, dryRun: true })).plan?.warnings.filter(
-        ({ reason }) => reason === 'port-forwarded',
-      );
-    expect(await warningsFor(legacy)).toMatchObject([
+    const others = [port('7000', 'every-node'), port('9000', 'loopback')];
+    const warningsFor = async (old: object, number: number) => {
+      const summary = appSummarySchema.parse({ ports: [port(`${number}`, 'every-node'), ...others] });
+      const inspected = { summary, haproxy: generatedHaproxy('shop', number) };
+      const { plan } = await deploy({ old, inspected, dryRun: true });
+      return plan?.warnings.filter(({ reason }) => reason === 'port-forwarded');
+    };
+    expect(await warningsFor(legacy, 5432)).toMatchObject([
       { subject: 'db:5432/tcp', message: expect.stringMatching(/every node.*firewall/) },
     ]);
-    expect(await warningsFor({ ...legacy, settings: EMPTY })).toEqual([]);
+    expect(await warningsFor({ ...legacy, settings: EMPTY }, 2222)).toEqual([]);
   });
 
   it('is refused together with a move', async () => {
