@@ -30,7 +30,10 @@ it.each([undefined, 'agency'])(
     const dir = deployDirectory(deployRoot, 'shop', deploy);
     await mkdir(join(dir, '.git'), { recursive: true });
     await writeFile(join(dir, 'compose.yaml'), COMPOSE_FILE);
-    const settings = appSettingsSchema.parse({ domains: [{ host: 'shop.example.com' }] });
+    const settings = appSettingsSchema.parse({
+      domains: [{ host: 'shop.example.com' }],
+      own_proxy_network: true,
+    });
     await writeReleaseSettings(dir, { app: 'shop', settings, owner });
     const compose = createCompose({ dockerConfig: (await dockerTools()).dockerConfig, driver: 'ours' });
     await compose.pin(dir, 'shop', {
