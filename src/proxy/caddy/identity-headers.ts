@@ -78,18 +78,25 @@ const OTHER_NAMES = [
   ...['X-Webauth-Name', 'X-Webauth-Groups', 'X-Webauth-Role'],
 ];
 
+/** Returns a name with a hyphen or a dot at each of its hyphens. PHP reads both in the same way. */
+const dottedSpellingsOf = (name: string): string[] =>
+  name
+    .split('-')
+    .map((word) => [word])
+    .reduce((starts, [word]) => starts.flatMap((start) => [`${start}-${word}`, `${start}.${word}`]));
+
+const EXACT_NAMES = [
+  ...[...APP_HEADERS.user, ...APP_HEADERS.email].flatMap(dottedSpellingsOf),
+  ...APP_HEADERS.name,
+  ...OTHER_NAMES,
+];
+
 /**
  * Matches a request with an identity header, by its exact name. The patterns above would slow down every
  * request of a public site. Caddy itself drops the headers that have an underscore in their name.
  */
 export const hasIdentityHeader: JsonObject = {
-  not: [
-    {
-      header: Object.fromEntries(
-        [...Object.values(APP_HEADERS).flat(), ...OTHER_NAMES].map((name) => [name, null]),
-      ),
-    },
-  ],
+  not: [{ header: Object.fromEntries(EXACT_NAMES.map((name) => [name, null])) }],
 };
 
 /** Pass the signed-in user to the app, if there is one. */

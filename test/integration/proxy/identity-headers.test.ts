@@ -193,6 +193,18 @@ it.each(IDENTITY_HEADERS)('removes %s for a public app, which may still trust it
     expect(withValue(await received('open.test', forge([spelling])), 'forged')).toEqual([]);
 });
 
+it.each(IDENTITY_HEADERS.filter((name) => /user|email/i.test(name)))(
+  'removes %s for a public app if it has a dot, which PHP reads as a hyphen',
+  async (name) => {
+    for (const spelling of [
+      name.replaceAll('-', '.'),
+      name.replace('-', '.'),
+      name.replace(/-(?=\w+$)/, '.'),
+    ])
+      expect(withValue(await received('open.test', forge([spelling])), 'forged')).toEqual([]);
+  },
+);
+
 it("passes the user from the forward_auth of an app's own CADDYFILE", async () => {
   const headers = await received('own.test', FORGED);
   expect([headers['remote-user'], withValue(headers, 'forged')]).toEqual(['carl', []]);
