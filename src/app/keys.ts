@@ -106,6 +106,9 @@ export const FORMER_OWNER_PREFIX = 'covey/left/';
 /** The earlier names of destroyed apps, by which their backups are found. See `former-names.ts`. */
 export const FORMER_NAMES_PREFIX = 'covey/former-names/';
 
+/** The last records of destroyed apps that had restrictions. See `destroyed-record.ts`. */
+export const DESTROYED_RECORD_PREFIX = 'covey/destroyed/';
+
 /** The latest new release among a tenant's apps, by tenant name. Each new release changes it. */
 export const TENANT_PREFIX = 'covey/tenants/';
 

@@ -1,3 +1,4 @@
+import { destroyedRecordKey, isKeptAfterDestroy } from '../../app/destroyed-record.ts';
 import type { AccessChange } from '../../app/entrances/change.ts';
 import { formerNamesEntries } from '../../app/former-names.ts';
 import {
@@ -132,6 +133,9 @@ export function removalWrites(
     ...[...appKeyPrefixes, RELEASES_PREFIX].map((prefix): KvOp => ({ op: 'delete', key: `${prefix}${app}` })),
     destroyedMarkerWrite(app, record),
     formerOwnerWrite(app, record),
+    record && isKeptAfterDestroy(record)
+      ? { op: 'set', key: destroyedRecordKey(app), value: formatRecord(record) }
+      : { op: 'delete', key: destroyedRecordKey(app) },
     ...formerNamesEntries(app, record ?? {}).map((entry): KvOp => ({ op: 'set', ...entry })),
   ];
 }

@@ -1,6 +1,7 @@
 import { referencedVolumes } from '../../app/claims.ts';
+import { destroyedRecordKey, isSameApp } from '../../app/destroyed-record.ts';
 import { projectOf } from '../../app/identity.ts';
-import { type AppRecord, deployDirectory } from '../../app/record.ts';
+import { type AppRecord, deployDirectory, parseRecord } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import type { VolumePair } from '../../app/volume-pairs.ts';
@@ -95,10 +96,12 @@ export async function createAppFromBackup(
             defaultHost,
           });
           warn([...warnings, ...(await missingAddressListWarnings(deps.kv, record, operation.signal))]);
-          const original = records.readable.find(({ name }) => name === backup.app);
+          const original =
+            records.readable.find(({ name }) => name === backup.app)?.record ??
+            (await loadDestroyedRecord(deps, backup.app, record, operation.signal));
           return {
             ...described,
-            ...restoredAccess(record, original?.record, hasOtherName),
+            ...restoredAccess(record, original, hasOtherName),
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
             goal: record.protection_goal,
             images: backupImages,
@@ -116,6 +119,18 @@ export async function createAppFromBackup(
       for (const name of secrets)
         await deps.vault.remove({ app, owner: record?.owner, name }, AbortSignal.timeout(deps.timeouts.undo));
   }
+}
+
+/** Returns the record that the app of a backup had when it was destroyed, if it had restrictions. */
+async function loadDestroyedRecord(
+  { kv }: Pick<BackupDeps, 'kv'>,
+  app: string,
+  saved: AppRecord,
+  signal: AbortSignal,
+): Promise<AppRecord | undefined> {
+  const entry = await kv.get(destroyedRecordKey(app), { signal, consistent: true });
+  const last = entry && parseRecord(app, entry.value);
+  return last && isSameApp(saved, last) ? last : undefined;
 }
 
 function assertComplete({ app, to, volumes }: MissingAppRequest, isCopy: boolean): void {

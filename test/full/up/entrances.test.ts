@@ -99,19 +99,24 @@ it("requires the app's allowlist in a preview, besides the sign-in", async () =>
   expect(JSON.stringify((await record(name))?.protection)).toContain('198.51.100.7');
 });
 
-it('opens no port for a copy from a backup', async () => {
+/** Backs the app up to a store that lasts until the end of the test. */
+async function createBackup(): Promise<void> {
   const backups = '/var/lib/buttervolume/gated-backups';
   onTestFinished(async () => {
-    await removeApp('gatedcopy');
     await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
     for (const node of NODES) await must(node, 'rm', '-rf', backups);
-  }, 120_000);
+  });
   // The replica node uploads the backup, and only that node has the directory.
   await must('node2', 'mkdir', backups);
   const setStore = ['covey', 'backup', 'store', backups, '--between', '01:00-01:01', '--zone', 'UTC'];
   const stored = await runOn('node2', setStore, { input: 'RESTIC_PASSWORD=correct horse battery' });
   expect(stored.exitCode, stored.stderr).toBe(0);
   await must('node2', 'covey', 'backup', 'create', APP);
+}
+
+it('opens no port for a copy from a backup', async () => {
+  await createBackup();
+  onTestFinished(() => removeApp('gatedcopy'), 120_000);
   await must('node2', 'covey', 'backup', 'restore', 'gatedcopy', '--from', APP, '--yes');
   expect(await record('gatedcopy')).toMatchObject({ master: 'node2' });
   expect(await nodesWithOpen(WEB_PORT)).toEqual([]);
@@ -122,4 +127,15 @@ it('keeps the port closed that a removed domain had replaced', async () => {
   expect(await nodesWithOpen(WEB_PORT)).toEqual([]);
   await covey('up', '--publish', `${WEB_PORT}`, '--yes');
   await expect.poll(() => nodesWithOpen(WEB_PORT), WAIT).toEqual([...NODES]);
+});
+
+it('restores a destroyed app with the restrictions that it got after the backup', async () => {
+  await createBackup();
+  await covey('domain', 'protect', APP, `${DATABASE_PORT}`, '--from', ELSEWHERE);
+  await covey('up', '--unpublish', `${WEB_PORT}`, '--yes');
+  await covey('app', 'destroy', APP, '--yes');
+  await must('node2', 'covey', 'backup', 'restore', APP, '--yes');
+  for (const port of [WEB_PORT, DATABASE_PORT, SECOND_PORT]) expect(await nodesWithOpen(port)).toEqual([]);
+  await covey('domain', 'unprotect', APP, `${DATABASE_PORT}`);
+  await expect.poll(() => nodesWithOpen(DATABASE_PORT), WAIT).toEqual([...NODES]);
 });

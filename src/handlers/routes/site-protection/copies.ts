@@ -90,7 +90,7 @@ function withoutReplacedRules(record: AppRecord, access: string): AppRecord {
 /**
  * Returns the rules of an app that is created from the record in a backup, and the record that it may not
  * be more open than. Under another name, all of its sites are private if one of the original's is.
- * @param current the original's record if it still exists. Its rules may be newer than the backup.
+ * @param current the original's record, or its last one if it is destroyed. Its rules may be newer than the backup.
  */
 export function restoredAccess(saved: AppRecord, current: AppRecord | undefined, hasOtherName: boolean) {
   const sources = [saved, ...(current ? [current] : [])].map((record) => withBoundRules(accessOf(record)));
