@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, copyFile, cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { CLUSTER_SUBNET } from '../src/access/people.ts';
 import { initCa, issueCertificate } from '../src/rpc/ca.ts';
 import type { GitAccess } from './git-server.ts';
 import { digest, root } from './settings.ts';
@@ -44,6 +45,7 @@ export async function stageMachineFiles(
     ENCRYPT: await gossipKey(),
     CONSUL: 'closed',
     CERTIFICATES: 'internal',
+    SUBNET: CLUSTER_SUBNET,
     STORE_FILE: `/store/${machine.name}.img`,
   };
   await writeSecretFile(

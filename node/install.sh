@@ -51,7 +51,7 @@ die() {
   exit 1
 }
 
-NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE=''
+NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE='' SUBNET=''
 storage_only='' packages_only='' image_only='' drained='' skips_versions='' start='' bundle='' join_only='' zone='' witness='' public_address=''
 # Read a bundle. It contains the settings, followed by each file under a line `== NAME`.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
@@ -82,7 +82,7 @@ while [ $# -gt 0 ]; do
           bundle=$2
           [ -r "$bundle" ] && [ -n "$(part node.key)" ] || die "$bundle is not a readable join bundle. Create one with \`covey cluster ca bundle\`."
           NAME=$(setting NAME) ADDRESS=$(setting ADDRESS) JOIN=$(setting JOIN) EXPECT=$(setting EXPECT)
-          ENCRYPT=$(setting ENCRYPT) CERTIFICATES=$(setting CERTIFICATES)
+          ENCRYPT=$(setting ENCRYPT) CERTIFICATES=$(setting CERTIFICATES) SUBNET=$(setting SUBNET)
           join_only=${JOIN:+true}
           # A bundle can only close Consul. An open one may have been created before its cluster was
           # closed.
@@ -119,7 +119,7 @@ while [ $# -gt 0 ]; do
 done
 ENCRYPT=${ENCRYPT:-${COVEY_ENCRYPT-}}
 [ -z "$witness" ] || STORE_SIZE=${STORE_SIZE:-256M}
-for value in "$NAME" "$ADDRESS" "$INTERFACE" "$JOIN" "$EXPECT" "$ENCRYPT" "$CONSUL" "$GOSSIP" "$CERTIFICATES" "$INSECURE" "$STORE_FILE" "$STORE_SIZE"; do
+for value in "$NAME" "$ADDRESS" "$INTERFACE" "$JOIN" "$EXPECT" "$ENCRYPT" "$CONSUL" "$GOSSIP" "$CERTIFICATES" "$INSECURE" "$STORE_FILE" "$STORE_SIZE" "$SUBNET"; do
   case $value in
     *[!A-Za-z0-9._:,/+=-]*) die "Invalid value \"$value\". Use only letters, digits and these characters: . _ : , / + = -" ;;
   esac
@@ -440,6 +440,7 @@ CERTIFICATES=$CERTIFICATES
 INSECURE=$INSECURE
 STORE_FILE=$STORE_FILE
 STORE_SIZE=$STORE_SIZE
+SUBNET=$SUBNET
 END
   export NAME ADDRESS JOIN EXPECT ENCRYPT CONSUL GOSSIP
   consul=$(sh "$here/consul.sh" $etc/consul) || die 'Cannot generate the Consul configuration.'
@@ -585,13 +586,26 @@ compose() {
   say 'Installed the Compose plugin from the peer image'
 }
 
+# Whether Docker could have chosen $SUBNET itself: it has its default pools, and no route overlaps it.
+is_subnet_free() {
+  [ "$(docker info --format '{{len .DefaultAddressPools}}')" = 0 ] || return 1
+  routes=$(ip -4 route show table all root "$SUBNET" && ip -4 route show table all match "$SUBNET") || return 1
+  ! printf '%s\n' "$routes" | grep -qv -e '^$' -e '\bdefault\b'
+}
+
 # Creates the apps' network with the MTU of the default route, so that containers send no larger
-# packets.
+# packets. It gets the cluster's subnet, because apps list that as the address of their proxy.
 network() {
   docker network inspect cluster_default > /dev/null 2>&1 && return
   device=$(awk '$2 == "00000000" { print $1; exit }' /proc/net/route)
   mtu=$(cat "/sys/class/net/$device/mtu" 2> /dev/null || echo 1500)
-  docker network create --opt "com.docker.network.driver.mtu=$mtu" cluster_default > /dev/null
+  set -- --opt "com.docker.network.driver.mtu=$mtu" cluster_default
+  if [ -z "$SUBNET" ]; then
+    docker network create "$@" > /dev/null
+  elif ! { is_subnet_free && docker network create --subnet "$SUBNET" --gateway "${SUBNET%.*}.1" "$@" > /dev/null; }; then
+    docker network create "$@" > /dev/null
+    say "The cluster's subnet $SUBNET is not available here, so Docker has chosen another one for cluster_default. Apps that list their trusted proxies need both."
+  fi
   say 'Created the Docker network cluster_default'
 }
 

@@ -170,6 +170,9 @@ export const SERVICE_DEFAULTS = { cpus: 1, memory: 512 * 1024 * 1024, pids: 512 
 /** The network that Caddy shares with all of the operators' apps that declare it. */
 export const CLUSTER_NETWORK = 'cluster_default';
 
+/** Its subnet in a new cluster. Docker's default pools contain it, and hand it out late. */
+export const CLUSTER_SUBNET = '172.29.0.0/16';
+
 /** Returns the network that only a tenant's apps and the node's Caddy share. */
 export const tenantNetworkOf = (tenant: string): string => `covey-tenant-${tenant}`;
 

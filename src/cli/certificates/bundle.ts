@@ -34,6 +34,8 @@ const nodeEnv = z.object({
     .enum(['open', 'closed'], 'must be "open" or "closed", so let `covey cluster secure` finish first')
     .default('open'),
   CERTIFICATES: z.enum(['', 'acme', 'internal']).default(''),
+  /** The subnet of `cluster_default`. Without it, Docker chooses one on each node. */
+  SUBNET: z.cidrv4().optional(),
 });
 
 /** The files from `covey cluster ca issue` that a node stores in `/etc/covey/tls`. */
@@ -81,6 +83,7 @@ function settingsOf({ name, address: ownAddress }: JoinBundleOptions, template: 
     `ENCRYPT=${template.ENCRYPT}`,
     `CONSUL=${template.CONSUL}`,
     `CERTIFICATES=${template.CERTIFICATES}`,
+    ...(template.SUBNET ? [`SUBNET=${template.SUBNET}`] : []),
   ];
 }
 

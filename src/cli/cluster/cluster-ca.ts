@@ -2,6 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { CLUSTER_SUBNET } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { readIfExists, withTemporaryDirectory, writeNewFile } from '../../lib/files.ts';
 import { loadTls, type TlsMaterial } from '../../rpc/tls.ts';
@@ -59,7 +60,7 @@ export async function createClusterCa(
   // can be replaced. A complete CA is never replaced, because it may be the only copy.
   if ((await readIfExists(cert)) === undefined) await initCa({ dir, force: true });
   const key = randomBytes(32).toString('base64');
-  const settings = `ADDRESS=${firstNodeAddress}\nENCRYPT=${key}\nCONSUL=closed\nCERTIFICATES=${certificates}\n`;
+  const settings = `ADDRESS=${firstNodeAddress}\nENCRYPT=${key}\nCONSUL=closed\nCERTIFICATES=${certificates}\nSUBNET=${CLUSTER_SUBNET}\n`;
   await writeNewFile(join(dir, 'node.env'), settings, { mode: 0o600, overwrite: false });
   return toClusterCa(dir, await readFile(cert, 'utf8'), settings);
 }
@@ -81,7 +82,9 @@ function toClusterCa(dir: string, ca: string, settings: string): ClusterCa {
       withTemporaryDirectory(join(tmpdir(), 'covey-join-'), async (tempDir) => {
         const like = join(tempDir, 'node.env');
         const [address = node.address, ...more] = otherAddresses;
-        const sharedSettings = ['ENCRYPT', 'CONSUL', 'CERTIFICATES'].map((key) => `${key}=${setting(key)}`);
+        const sharedSettings = ['ENCRYPT', 'CONSUL', 'CERTIFICATES', 'SUBNET'].map(
+          (key) => `${key}=${setting(key)}`,
+        );
         const text = [`ADDRESS=${address}`, `JOIN=${more.join(',')}`, ...sharedSettings, ''].join('\n');
         await writeNewFile(like, text, { mode: 0o600, overwrite: false });
         const out = join(tempDir, 'join');

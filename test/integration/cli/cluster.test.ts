@@ -104,7 +104,7 @@ describe('the cluster CA', () => {
 
     const firstBundle = await ca.bundle(nodeAt('a', '10.0.0.1'), []);
     expect(firstBundle).toMatch(
-      /^NAME=a\nADDRESS=10.0.0.1\nJOIN=\nEXPECT=2\nENCRYPT=.{44}\nCONSUL=closed\nCERTIFICATES=internal$/m,
+      /^NAME=a\nADDRESS=10.0.0.1\nJOIN=\nEXPECT=2\nENCRYPT=.{44}\nCONSUL=closed\nCERTIFICATES=internal\nSUBNET=172.29.0.0\/16$/m,
     );
     const laterBundle = await ca.bundle(nodeAt('c', '10.0.0.3'), ['10.0.0.1', '10.0.0.2']);
     expect(laterBundle).toContain('\nADDRESS=10.0.0.3\nJOIN=10.0.0.1,10.0.0.2\n');

@@ -130,6 +130,7 @@ it('updates the locally stored settings for nodes that are added later', async (
   const settings = await readFile(join(dir, 'node.env'), 'utf8');
   expect(settings.trim().split('\n').toSorted()).toEqual([
     ...['ADDRESS=10.0.0.1', 'CERTIFICATES=', 'CONSUL=closed', `ENCRYPT=${key}`],
+    'SUBNET=172.29.0.0/16',
   ]);
 });
 

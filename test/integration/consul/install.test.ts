@@ -46,6 +46,9 @@ cat > /usr/local/bin/docker << 'END'
 case "$*" in
   *State.StartedAt*) [ ! -e /read ] || echo then ;;
   'exec covey-consul cat /tmp/settings') cat /read ;;
+  'network inspect cluster_default') exit 1 ;;
+  'network create '*) echo "$*" > /network ;;
+  *DefaultAddressPools*) cat /pools 2> /dev/null || echo 0 ;;
   *' up '*)
     [ ! -e /full ] || { echo 'no room' >&2; exit 1; }
     [ -e /read ] || cksum < /etc/covey/consul/node.json > /read
@@ -57,6 +60,24 @@ chmod +x /usr/local/bin/docker
 install() { /mnt/covey/node/install.sh --store-size 300M "$@"; }
 `;
 const KEY = Buffer.alloc(32, 'k').toString('base64');
+
+it.each([
+  ['nothing overlaps it', 'ip route add default dev lo; ip route add 172.28.0.0/16 dev lo', true],
+  ['a wider route overlaps it', 'ip route add 172.16.0.0/12 dev lo', false],
+  ['a narrower route in the table of a VPN overlaps it', 'ip route add 172.29.7.0/24 dev lo table 52', false],
+  ['Docker has other address pools', 'echo 1 > /pools', false],
+])("install.sh gives cluster_default the cluster's subnet, or not, if %s", async (_, setUp, isUsed) => {
+  const { all } = await onMachine(`
+    ${setUp}
+    mkdir -p /etc/covey
+    echo SUBNET=172.29.0.0/16 > /etc/covey/node.env
+    install --name a --address 127.0.0.1
+    cat /network
+  `);
+  expect(all).toMatch(/^network create .*cluster_default$/m);
+  expect(all?.includes('create --subnet 172.29.0.0/16 --gateway 172.29.0.1 ')).toBe(isUsed);
+  expect(all?.includes('172.29.0.0/16 is not available')).toBe(!isUsed);
+});
 
 it('install.sh restarts Consul if an interrupted earlier run changed its settings', async () => {
   const { all, exitCode } = await onMachine(`
