@@ -14,10 +14,11 @@ export const namesAppNetwork = (host: string): boolean => host.split('.').slice(
 /** Whether the proxies can resolve `host` on the proxy network of this app. */
 export function isPrivateNameOf({ name, record }: NamedRecord, host: string): boolean {
   const project = projectOf(name);
-  const { sites, ports } = routesOf(record);
+  const { sites, ports, hostnames = [] } = routesOf(record);
   return (
     Object.values(record.ct).some((container) => container.toLowerCase() === host) ||
     (host.startsWith(`${project}-`) && /^[^.]+-\d+$/.test(host)) ||
+    hostnames.includes(host) ||
     host.endsWith(nameScopeOf(project)) ||
     [...sites, ...ports].some(({ service }) => service.toLowerCase() === host)
   );

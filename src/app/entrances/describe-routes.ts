@@ -6,6 +6,7 @@ import { isReachedByPort } from '../definition/balanced.ts';
 import { containersOf } from '../definition/compose.ts';
 import { reachableNames } from '../definition/proxy-routes.ts';
 import { generatedRoutesOf, writtenRoutesOf } from '../definition/service-routes.ts';
+import { isOnProxyNetwork } from '../proxy-networks.ts';
 import { isDatabasePort, isPrivateStore } from '../settings/routes/known-images.ts';
 import { haproxyOfPorts, publishedRangesOf } from '../settings/routes/ports.ts';
 import { summaryOf } from '../settings/summary.ts';
@@ -31,7 +32,11 @@ export function describeRoutes({ config, project, isPreview }: RouteSource): App
     ...running.flatMap(([name, service]) => otherPortsOf(config, name, service)),
   ];
   const isStore = ({ service }: PortRoute) => isPrivateStore(config.services[service]?.image);
+  const hostnames = running.flatMap(([, service]) =>
+    service.hostname && isOnProxyNetwork(config, service) ? service.hostname.toLowerCase() : [],
+  );
   return {
+    ...(hostnames.length > 0 && { hostnames }),
     sites: distinctRoutes(
       Object.keys(config.services).flatMap((name) => sitesDefinedBy(config, name, containers)),
     ),

@@ -68,6 +68,8 @@ export const releaseRoutesSchema = z.looseObject({
   sites: z.array(siteRouteSchema),
   ports: z.array(portRouteSchema),
   networks: z.array(networkRouteSchema),
+  /** The `hostname`s of the services that the proxies can reach, which Docker's DNS resolves for them too. */
+  hostnames: z.array(z.string()).optional(),
   /** True if only the sites and HAProxy's ports are known, as for a release that 0.5.0 has deployed. */
   is_partial: z.boolean().optional(),
 });

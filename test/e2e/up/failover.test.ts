@@ -81,7 +81,13 @@ it('gives a new app automatic failover', async () => {
     .toContainEqual(expect.objectContaining({ app: APP, failover: 'automatic' }));
 });
 
+const proxyAddressOn = (node: NodeName) => {
+  const format = `{{(index .NetworkSettings.Networks "covey-proxy-${APP}").IPAddress}}`;
+  return must(node, 'docker', 'inspect', '--format', format, 'covey-caddy');
+};
+
 it('serves ./data from the slave if the master is cut off, and never runs the app on both', async () => {
+  const proxyAddress = await proxyAddressOn(master);
   const since = Date.now();
   await lab.partition(master);
   const { body } = await eventually(
@@ -91,6 +97,7 @@ it('serves ./data from the slave if the master is cut off, and never runs the ap
   const outageMs = Date.now() - since;
   console.log(`served again ${outageMs} ms after the master was cut off`);
   expect(body).toBe('seeded\n');
+  expect(await proxyAddressOn(slave)).toBe(proxyAddress);
   expect(outageMs).toBeLessThan(MAX_OUTAGE_MS);
   const periods = await writePeriods();
   expect([...new Set(periods.map(({ node }) => node))]).toEqual([master, slave]);

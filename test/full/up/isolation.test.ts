@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { dump } from 'js-yaml';
 import { beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { eventually, must, requestVia, rootCertificate } from '../../e2e/support.ts';
+import { eventually, must, NODES, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { fetchPage } from '../../e2e/up/laptop.ts';
 import { failuresDuring } from '../../real-apps/traffic.ts';
 import { ON_NODES, useProject } from './use-project.ts';
@@ -41,7 +41,10 @@ const project = (services: object, networks: object = {}) => ({
 });
 const wikiProject = (more: object = {}, networks: object = {}) =>
   project(
-    { wikiweb: service(more), wikidb: service({ ports: [`${DATABASE_PORT}:8000`], ...more }) },
+    {
+      wikiweb: service({ hostname: 'pages.internal', ...more }),
+      wikidb: service({ ports: [`${DATABASE_PORT}:8000`], ...more }),
+    },
     networks,
   );
 const SHARED = { cluster_default: { external: true } };
@@ -113,6 +116,7 @@ it("does not let another app's handwritten routes lead to its containers", async
     'wikiweb',
     (await listOf('wiki-wikiweb-1', '.IPAddress'))[0],
     '$$CONTAINER',
+    'pages.internal',
   ];
   const routes = targets.map((host, index) => `reverse_proxy /${index} ${host}:8000`);
   const CADDYFILE = `# caddy v2\nhttps://gateway.lab {\n${routes.join('\n')}\n}`;
@@ -126,9 +130,9 @@ it("does not let another app's handwritten routes lead to its containers", async
   );
   await gateway.covey('up', '--master', 'node1', '--no-replica', '--yes');
   await fetchPage('node3', 'gateway.lab', '/3');
-  for (const path of ['/0', '/1', '/2']) expect(await statusOf('gateway.lab', path), path).not.toBe(200);
+  for (const path of ['/0', '/1', '/2', '/4'])
+    expect(await statusOf('gateway.lab', path), path).not.toBe(200);
   // Only the gateway's own container is left in the backend.
-
   const rendered = await must('node1', 'cat', '/var/lib/covey/haproxy/haproxy.cfg');
   expect(rendered).toContain('server db wiki-wikidb-1.cluster_default:8000');
   expect(await (await openConnection(18_712))()).toContain('200 OK');
@@ -189,4 +193,12 @@ it('leaves cluster_default without a failed request, a lost connection or a rest
   expect(await failuresDuring(leave, visit)).toEqual([]);
   expect(await inspect('wiki-wikidb-1', '{{.Id}} {{.State.StartedAt}}')).toBe(database);
   expect(await reachableFrom('gateway-web-1', await wikiHosts())).toEqual([]);
+});
+
+it('gives cluster_default the same subnet on every node', async () => {
+  const format = '{{range .IPAM.Config}}{{.Subnet}} {{.Gateway}}{{end}}';
+  for (const node of NODES)
+    expect((await must(node, 'docker', 'network', 'inspect', '-f', format, 'cluster_default')).trim()).toBe(
+      '172.29.0.0/16 172.29.0.1',
+    );
 });
