@@ -25,6 +25,7 @@ import { createExposedSitesCheck } from './site-protection/exposed-sites.ts';
 import { closeOutdatedConnections } from './site-protection/open-connections.ts';
 import { createOwnCallCheck } from './site-protection/own-calls.ts';
 import { protectHandler } from './site-protection/protect.ts';
+import { createSignedInConnections } from './site-protection/signed-in-connections.ts';
 import { createSiteSignerLoader } from './site-protection/signing.ts';
 import { openSiteHandler } from './site-protection/single-sign-on.ts';
 
@@ -53,11 +54,21 @@ export function routesFeature(
 ): Feature {
   const { node, kv, logger } = cluster;
   const loadSigner = createSiteSignerLoader(vault, logger);
+  const master = createHaproxyCommand(proxyPathsOf(config).master);
+  const signedIn = createSignedInConnections({
+    state: config.state,
+    master,
+    view: watched.view.get,
+    authenticateTokenId,
+    onRightsChanged: admission.onRightsChanged,
+    logger,
+  });
   const checkAccess = createSiteAccessCheck({
     view: watched.view.get,
     loadSigner,
     authenticateToken: (token) => admission.recognise({ token }),
     authenticateTokenId,
+    onSignedIn: signedIn.add,
     webUi: () => {
       const { issuer, sites } = settings.login.get();
       return issuer === undefined ? undefined : sites[0];
@@ -130,7 +141,7 @@ export function routesFeature(
             engine: docker,
             caddyContainer: config.caddyContainer,
             peerContainer: PEER_CONTAINER,
-            master: createHaproxyCommand(proxyPathsOf(config).master),
+            master,
             closeIdle: (containers, until) =>
               proxies.closeIdle(
                 containers.flatMap((each) => containerHostNames(each, CLUSTER_NETWORK)),
@@ -145,6 +156,7 @@ export function routesFeature(
           },
           signal,
         ),
+      'signed-in connections': signedIn.run,
       'held requests': (signal) => cleanUpHolds({ kv, locks, logger }, signal),
       'container names': (signal) =>
         reconcileContainerNames(

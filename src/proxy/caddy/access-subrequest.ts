@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../lib/json.ts';
 import { SITE_LOGIN_NAME } from '../../lib/site-login.ts';
 import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
+import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
 import {
   hasIdentityHeader,
@@ -23,6 +24,8 @@ export const ACCESS_REQUEST_HEADERS = {
   client: 'covey-client',
   /** The X-Forwarded-For header as it has arrived. */
   forwardedFor: 'covey-forwarded-for',
+  /** Empty unless the request opens a stream. */
+  stream: 'covey-stream',
 } as const;
 
 /**
@@ -51,7 +54,7 @@ export const CHECK_ACCESS = { handler: 'invoke', name: 'covey-access' };
  * passes the user's identity to the app.
  */
 export function accessCheckRoute(run: string): JsonObject {
-  const { app, host, method, uri, client, forwardedFor } = ACCESS_REQUEST_HEADERS;
+  const { app, host, method, uri, client, forwardedFor, stream } = ACCESS_REQUEST_HEADERS;
   const admit = [
     {
       handle: [
@@ -77,6 +80,7 @@ export function accessCheckRoute(run: string): JsonObject {
           [uri]: ['{http.request.uri}'],
           [client]: ['{http.vars.client_ip}'],
           [forwardedFor]: ['{http.request.header.X-Forwarded-For}'],
+          [stream]: [`{http.vars.${STREAM_DOT_VARIABLE}}`],
         },
       },
     },

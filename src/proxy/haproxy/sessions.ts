@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { unlessInvalid } from '../../lib/errors.ts';
-import { isInNetworks } from '../../lib/ip-addresses.ts';
+import { canonicalAddress, isInNetworks } from '../../lib/ip-addresses.ts';
+import { CLIENT_TABLE } from '../../render/haproxy/client-table.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { boundPortRanges, entryListensOn, portScopeOf } from '../../render/haproxy/port-scope.ts';
 import { frontendName } from '../../render/haproxy/sections.ts';
@@ -35,9 +36,60 @@ function frontendChecksOf({ haproxy, port, networks }: AdmittingPort) {
     }));
 }
 
+/** Sends a command to one of HAProxy's worker processes. */
+type WorkerCommand = (line: string) => Promise<string>;
+
+/** Returns all workers, including the old ones that keep their connections after a reload. */
+async function listWorkers(master: HaproxyCommand, signal: AbortSignal): Promise<WorkerCommand[]> {
+  // The master process keeps the connection open after a response.
+  const send = (line: string) => master(`${line}; quit`, signal, LIST_TIMEOUT_MS);
+  const processes = (await send('show proc')).matchAll(/^(\d+)\s+worker\s/gm);
+  return Array.from(
+    processes,
+    ([, pid]) =>
+      (line) =>
+        send(`@!${pid} ${line}`),
+  );
+}
+
+/** Returns false if the session has been closed meanwhile. */
+const closeSession = async (worker: WorkerCommand, id: string): Promise<boolean> =>
+  (await worker(`shutdown session ${id}`)) === '';
+
+/** Spells a client's address and port in one way, whether HAProxy or Caddy has reported them. */
+export const formatSource = (address: string, port: string): string =>
+  `${canonicalAddress(address).replace(/^::ffff:(?=.*\.)/, '')} ${port}`;
+
 /**
- * Closes the connections to these ports whose clients are not admitted, and returns their number. That includes
- * the old processes, which keep their connections after a reload.
+ * Returns the open connections for sites, each with its client as in `formatSource`. For plain HTTP, it
+ * omits those without a running request.
+ * @param master the command socket of HAProxy's master process
+ */
+export async function listSiteConnections(
+  master: HaproxyCommand,
+  signal: AbortSignal,
+): Promise<{ source: string; close(): Promise<boolean> }[]> {
+  const connections = [];
+  for (const worker of await listWorkers(master, signal)) {
+    // Only the long listing has the IDs, so it is read at most once, and only to close a session.
+    let listing: Promise<string> | undefined;
+    async function close(id: string): Promise<boolean> {
+      listing ??= worker('show sess all');
+      const [, session] = new RegExp(`^(0x[\\da-f]+): \\S+ id=${id} `, 'm').exec(await listing) ?? [];
+      return session !== undefined && closeSession(worker, session);
+    }
+    const entries = (await worker(`show table ${CLIENT_TABLE}`)).matchAll(
+      / key=([\da-f.:]+)\/(\d+)?-?\/(\d+) use=[1-9]/g,
+    );
+    // A relay between two nodes reports the port 0, for which HAProxy has no value.
+    for (const [, address = '', port = '0', id = ''] of entries)
+      connections.push({ source: formatSource(address, port), close: () => close(id) });
+  }
+  return connections;
+}
+
+/**
+ * Closes the connections to these ports whose clients are not admitted, and returns their number.
  * @param master the command socket of HAProxy's master process
  */
 export async function closeUnadmittedSessions(
@@ -46,11 +98,8 @@ export async function closeUnadmittedSessions(
   signal: AbortSignal,
 ): Promise<number> {
   const checks = Map.groupBy(ports.flatMap(frontendChecksOf), ({ frontend }) => frontend);
-  // The master process keeps the connection open after a response.
-  const send = (line: string) => master(`${line}; quit`, signal, LIST_TIMEOUT_MS);
   let count = 0;
-  for (const [, pid] of (await send('show proc')).matchAll(/^(\d+)\s+worker\s/gm)) {
-    const worker = (line: string) => send(`@!${pid} ${line}`);
+  for (const worker of await listWorkers(master, signal)) {
     const serverPortOf = async (id: string) =>
       Number(/^\s*frontend=.* addr=\S+:(\d+)$/m.exec(await worker(`show sess ${id}`))?.[1]);
     const sessions = (await worker('show sess')).matchAll(
@@ -60,8 +109,7 @@ export async function closeUnadmittedSessions(
       for (const check of checks.get(frontend) ?? []) {
         if (check.admits(client) || (check.hasOtherPorts && !check.ports.includes(await serverPortOf(id))))
           continue;
-        // HAProxy responds with an error if the connection has been closed meanwhile.
-        if ((await worker(`shutdown session ${id}`)) === '') count += 1;
+        if (await closeSession(worker, id)) count += 1;
         break;
       }
   }

@@ -1,5 +1,6 @@
 import { isWildcardHost } from '../wildcards.ts';
 import { balancedBackend, balanceSections } from './balance.ts';
+import { clientTableSection } from './client-table.ts';
 import { compareCodeUnits, nodeBackend, type RoutedApp, type RoutedSwarm } from './domains.ts';
 import {
   haproxyPreamble,
@@ -142,6 +143,7 @@ export function renderHaproxy(input: HaproxyInput): string {
       hasWildcards,
       plainChannels,
     ),
+    clientTableSection(),
     ...(apps.some(({ sharedHosts }) => sharedHosts) ? relayFrontends(settings) : []),
     ...tunnelSections(settings, portTunnelRules(apps, accessContext), plainChannels),
     ...new Map(channels.map(({ name, text }) => [name, text])).values(),

@@ -1,5 +1,6 @@
 import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRules } from './balance.ts';
 import { bindsForIPv6 } from './binds.ts';
+import { STICK_COUNTERS_LINE, trackClientRules } from './client-table.ts';
 import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
 import { HOLD_RETRY_INTERVAL_MS, holdRetryCount, localCaddySocket } from './hold.ts';
 import { HTTP_HOST, IS_MAPPED, stripAwayPrefix, wildcardLookup } from './map-lookup.ts';
@@ -55,6 +56,7 @@ global
     server-state-file ${paths.serverState}
     tune.bufsize ${BUFFER_BYTES}
     tune.http.maxhdr ${MAX_HEADER_LINES}
+    ${STICK_COUNTERS_LINE}
     fd-hard-limit ${MAX_OPEN_FILES}
     # Without this limit, the first health checks are spread over the longest check interval.
     max-spread-checks 800
@@ -174,6 +176,7 @@ export function httpInFrontend(
     ...sendAway('http-request', node),
     ...(isBalancing ? [localBalanceRules(nodeBackend(node), isFromNode).http] : []),
     `http-request deny deny_status 503 if ${wouldLoop(node)}`,
+    ...trackClientRules('http-request'),
     ...forwardedForRules(settings),
     ...backendRules('http', rules, hasWildcards),
   ]);
@@ -211,6 +214,7 @@ export function httpsInFrontend(
     ...(balanced.length > 0 ? [localBalanceRules(nodeBackend(node), isFromNode).https] : []),
     ...perHost.before,
     `tcp-request content reject if ${wouldLoop(node)}`,
+    ...trackClientRules('tcp-request content'),
     'tcp-request content accept if { req.ssl_hello_type 1 }',
     ...tunnelBackendRules(settings),
     ...plain.rules,

@@ -94,7 +94,7 @@ const COMMON: Readonly<Record<string, HaproxyLineReader>> = {
   'set-var-fmt': readFormatString,
   'unset-var sc-inc-gpc sc-inc-gpc0 sc-inc-gpc1': noArguments,
   'sc-add-gpc sc-set-gpt sc-set-gpt0': sampleOrNumber,
-  'track-sc track-sc0 track-sc1 track-sc2 track-sc3 track-sc4 track-sc5': stick,
+  'track-sc track-sc0 track-sc1 track-sc2': stick,
   'set-mark set-tos set-fc-mark set-fc-tos set-bc-mark set-bc-tos': sampleOrNumber,
   'set-log-level set-nice': anyWord,
   'silent-drop': anyOptionsOf({ 'rst-ttl': anyWord }),

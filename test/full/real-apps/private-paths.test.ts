@@ -1,7 +1,9 @@
 // The commands of docs/guides/protect-site.md, on WordPress and Node-RED.
 import { describe, expect, it, onTestFinished } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
 import { run } from '../../../lab/run.ts';
 import { eventually } from '../../e2e/support.ts';
+import { upgrade } from '../../integration/proxy/direct-client.ts';
 import { type Browser, bodyOf, browser } from '../../real-apps/browser.ts';
 import { GATEWAY } from '../../real-apps/client.ts';
 import { type Deployment, useDeployment } from '../../real-apps/deployment.ts';
@@ -11,8 +13,11 @@ import { WORDPRESS_HOST, wordpress } from '../../real-apps/wordpress/client.ts';
 const ON_ONE_NODE = ['--master', 'node1', '--no-replica', '--yes'];
 
 /** Returns the header with which a new site user signs in, under their own name. */
-async function addSiteUser({ covey, name }: Deployment, host: string): Promise<Record<string, string>> {
-  const user = `${name}-user`;
+async function addSiteUser(
+  { covey, name }: Deployment,
+  host: string,
+  user = `${name}-user`,
+): Promise<Record<string, string>> {
   await covey('user', 'add', user, '--role', 'site-user', '--site', host);
   onTestFinished(async () => void (await covey('user', 'remove', user)));
   const [token] = /covey_\w+/.exec(await covey('user', 'token', 'add', user)) ?? [];
@@ -89,5 +94,20 @@ describe('Node-RED', () => {
     ]);
     await flows.covey('domain', 'protect', 'flows', '/webhook', '--inherit');
     expect((await callWebhook()).status).toBe(401);
+  });
+
+  it("closes the editor's WebSocket when its user is blocked, and not that of another user", async () => {
+    const open = async (user: string) => {
+      const headers = await addSiteUser(flows, NODE_RED_HOST, user);
+      const connect = async () =>
+        upgrade(await lab.address(GATEWAY), 'https', NODE_RED_HOST, '/comms', headers);
+      const socket = await eventually(connect, Boolean);
+      onTestFinished(() => void socket.close());
+      return socket;
+    };
+    const [blocked, other] = [await open('flows-anna'), await open('flows-ben')];
+    await flows.covey('user', 'block', 'flows-anna');
+    await expect.poll(blocked.isClosed, { timeout: 15_000 }).toBe(true);
+    expect(other.isClosed()).toBe(false);
   });
 });

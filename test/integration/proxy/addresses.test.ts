@@ -2,9 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { images } from '../../../lab/settings.ts';
+import type { AuthenticatedCaller } from '../../../src/access/authenticate.ts';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { NO_PASSWORD } from '../../../src/app/protection.ts';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
@@ -13,6 +14,10 @@ import { createSiteAccessCheck } from '../../../src/handlers/routes/site-protect
 import { serveSiteAccess } from '../../../src/handlers/routes/site-protection/access-server.ts';
 import { closeOutdatedConnections } from '../../../src/handlers/routes/site-protection/open-connections.ts';
 import { hashSitePassword } from '../../../src/handlers/routes/site-protection/passwords.ts';
+import {
+  createSignedInConnections,
+  type SignedInConnections,
+} from '../../../src/handlers/routes/site-protection/signed-in-connections.ts';
 import { CHECK_PROOF_HEADER, checkProofFor } from '../../../src/lib/check-proof.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
@@ -27,7 +32,7 @@ import { dockerGateway } from '../../support/gateway.ts';
 import { IDLE_APP_LIMITS } from '../../support/held-request-limits.ts';
 import { NODE_SECRET } from '../../support/node-secret.ts';
 import { requiredNodeTls } from '../../support/node-tls.ts';
-import { portChannelHeader, type Scheme, visitAt } from './direct-client.ts';
+import { portChannelHeader, type Scheme, upgrade, visitAt } from './direct-client.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 import { httpUpstream, listening, type Upstream } from './upstream.ts';
@@ -71,6 +76,10 @@ let web: Upstream;
 let greeter: Upstream;
 let view: ClusterView | undefined;
 let lists: AddressLists = new Map();
+/** The sites that each token may open, by its ID. */
+const siteUsers = new Map<string, string[]>();
+let signedIn: SignedInConnections | undefined;
+let admittedCount = 0;
 let isTlsRequired = true;
 let olderNodes: string[] = [];
 let [index, heldCount] = [0, 0];
@@ -209,15 +218,22 @@ function setOffice(...clients: Client[]): void {
   for (const name of NODES) appliers[name].reconfigure({ acme: {}, ...edge, addressLists: lists });
 }
 
+function userOf(tokenId: string): AuthenticatedCaller {
+  const sites = siteUsers.get(tokenId);
+  if (!sites) throw new CoveyError('denied', 'The token is not valid.');
+  return { name: tokenId, user: tokenId, role: 'site-user', sites, tokenId };
+}
+
 async function startAccessServer(): Promise<void> {
-  const deny = () => {
-    throw new CoveyError('denied', 'The token is not valid.');
-  };
   const check = createSiteAccessCheck({
     view: () => view,
     loadSigner: async () => undefined,
-    authenticateToken: deny,
-    authenticateTokenId: deny,
+    authenticateToken: (token) => userOf(token.split('_')[1] ?? ''),
+    authenticateTokenId: userOf,
+    onSignedIn: (...args) => {
+      admittedCount += 1;
+      signedIn?.add(...args);
+    },
     webUi: () => undefined,
     isOwnCall: async () => false,
     addressLists: () => lists,
@@ -704,6 +720,97 @@ describe('a port', () => {
     olderNodes = ['n2'];
     await apply({}, { on: ['n1'] });
     expect(await fromNode('n2', plain)).toBe('hello');
+  });
+});
+
+describe('the connections of a signed-in user', () => {
+  const [ANNA, BEN] = ['c'.repeat(12), 'd'.repeat(12)];
+  const signIn = (id: string) => basic(`covey_${id}_${'b'.repeat(64)}`);
+  const WAIT = { timeout: 20_000 };
+  let notify: () => void;
+
+  /** Returns the function that stops the peer's task. */
+  function startPeer(): () => Promise<void> {
+    signedIn = createSignedInConnections({
+      state: nodes.n1.settings.state,
+      master: nodes.n1.master,
+      view: () => view,
+      authenticateTokenId: userOf,
+      onRightsChanged: (listener) => {
+        notify = listener;
+      },
+      logger: createLogger({ level: 'error' }),
+    });
+    const stopped = new AbortController();
+    const running = signedIn.run(stopped.signal);
+    const stop = () => {
+      stopped.abort();
+      return running;
+    };
+    onTestFinished(stop);
+    return stop;
+  }
+
+  async function open(id: string, url: string, route: Route & { client?: Client } = {}) {
+    const { hostname, pathname } = new URL(url);
+    const { client = 'office', family } = route;
+    const headers = { ...signIn(id), 'x-forwarded-for': '203.0.113.9' };
+    const from = addressOf(client, family);
+    const socket = await upgrade(entryOf(route), 'https', hostname, pathname, headers, from);
+    onTestFinished(() => void socket.close());
+    return socket;
+  }
+
+  beforeAll(async () => {
+    const protection = [{ site: '*', id: 'g7' }];
+    const api = { ...baseApps().api, fields: { settings: {}, protection } };
+    await apply({ wiki: { urls: ['https://wiki.test'], fields: { protection } }, api });
+    return () => apply();
+  });
+  beforeEach(() => {
+    for (const id of [ANNA, BEN]) siteUsers.set(id, ['wiki.test/a', 'wiki.test/b', 'shared.test']);
+  });
+
+  it('close on every route when the token is revoked, and those of other users stay open', async () => {
+    startPeer();
+    const openAll = (id: string) =>
+      Promise.all([
+        ...ROUTES.map((route) => open(id, 'https://wiki.test/a', route)),
+        open(id, 'https://wiki.test/a', { client: 'cdn' }),
+        // A relay between two nodes keeps the client's address, but not its port.
+        open(id, 'https://shared.test/api/events', { client: id === ANNA ? 'office' : 'admin' }),
+      ]);
+    const [revoked, others] = [await openAll(ANNA), await openAll(BEN)];
+    siteUsers.delete(ANNA);
+    notify();
+    await expect.poll(() => revoked.map((each) => each.isClosed()), WAIT).toEqual(revoked.map(() => true));
+    for (const socket of others) expect(await socket.echo('hello')).toBe('hello');
+  });
+
+  it('close if the user has lost their site while the peer was restarting', async () => {
+    const stop = startPeer();
+    const [lost, kept] = [
+      await open(ANNA, 'https://wiki.test/a/x'),
+      await open(ANNA, 'https://wiki.test/b/x'),
+    ];
+    await stop();
+    siteUsers.set(ANNA, ['wiki.test/b']);
+    startPeer();
+    await expect.poll(lost.isClosed, WAIT).toBe(true);
+    expect(await kept.echo('hello')).toBe('hello');
+  });
+
+  it("do not include a proxy's connection with ordinary requests, which other clients share", async () => {
+    startPeer();
+    const headers = { ...signIn(ANNA), 'x-forwarded-for': '203.0.113.9' };
+    const before = admittedCount;
+    const [proxied, direct] = (['cdn', 'office'] as const).map((client) =>
+      statusOf(client, 'https://wiki.test/a?wait=4000', { headers }),
+    );
+    await expect.poll(() => admittedCount, WAIT).toBe(before + 2);
+    siteUsers.delete(ANNA);
+    notify();
+    expect([await proxied, await direct]).toEqual([200, expect.stringMatching(/hang up|ECONNRESET/)]);
   });
 });
 

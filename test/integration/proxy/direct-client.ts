@@ -58,10 +58,17 @@ export function visitAt(
 }
 
 /** Opens a connection and upgrades it, as a WebSocket client does. */
-export async function upgrade(address: string, scheme: Scheme, host: string, path = '/', extraHeaders = {}) {
+export async function upgrade(
+  address: string,
+  scheme: Scheme,
+  host: string,
+  path = '/',
+  extraHeaders = {},
+  localAddress?: string,
+) {
   const key = { 'sec-websocket-key': randomBytes(16).toString('base64'), 'sec-websocket-version': '13' };
   const headers = { host, connection: 'Upgrade', upgrade: 'websocket', ...key, ...extraHeaders };
-  const options = { host: address, path, headers, servername: host, rejectUnauthorized: false };
+  const options = { host: address, path, headers, servername: host, rejectUnauthorized: false, localAddress };
   const outgoing =
     scheme === 'http'
       ? requestHttp({ ...options, port: 80, agent: false })
@@ -72,10 +79,12 @@ export async function upgrade(address: string, scheme: Scheme, host: string, pat
     Socket,
   ];
   let received = '';
+  socket.on('error', () => undefined); // `echo` and `isClosed` report a broken connection.
   socket.on('data', (chunk) => {
     received += chunk;
   });
   return {
+    isClosed: () => socket.closed,
     /** Sends text and returns its echo, which may arrive in several chunks. */
     echo: async (text: string) => {
       received = '';

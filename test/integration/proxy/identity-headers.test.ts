@@ -98,6 +98,7 @@ beforeAll(async () => {
     loadSigner: async () => createSiteSigner('key'),
     authenticateToken: authenticate,
     authenticateTokenId: authenticate,
+    onSignedIn: () => undefined,
     webUi: () => undefined,
     isOwnCall: async () => false,
   });

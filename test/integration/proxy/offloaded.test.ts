@@ -153,6 +153,7 @@ beforeAll(async () => {
     loadSigner: async () => signer,
     authenticateToken: viewer,
     authenticateTokenId: viewer,
+    onSignedIn: () => undefined,
     webUi: () => 'https://covey.test',
   });
   cleanup.adopt(await serveSiteAccess(check, siteAccessSocket(n1.run), logger), (each) => each.close());

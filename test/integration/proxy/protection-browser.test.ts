@@ -81,6 +81,7 @@ beforeAll(async () => {
     loadSigner: async () => createSiteSigner('key'),
     authenticateToken: (token) => authenticate(token === TOKEN),
     authenticateTokenId: (id) => authenticate(id === 'id'),
+    onSignedIn: () => undefined,
     webUi: () => undefined,
     isOwnCall: async () => false,
     addressLists: () => new Map(),

@@ -61,6 +61,7 @@ async function startAccessServer(name: NodeName): Promise<void> {
     loadSigner: async () => createSiteSigner('key'),
     authenticateToken: (token) => authenticate(token === TOKEN),
     authenticateTokenId: (id) => authenticate(id === 'id'),
+    onSignedIn: () => undefined,
     webUi: () => undefined,
     isOwnCall: async () => false,
   });

@@ -1,5 +1,4 @@
 import type { AuthenticatedCaller } from '../../../access/authenticate.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
 import { type AccessResponse, credentialsPrompt, identityHeaders } from './responses.ts';
 import {
   admit,
@@ -10,8 +9,9 @@ import {
   type Session,
   sessionsOf,
 } from './sessions.ts';
+import type { SignedInConnections } from './signed-in-connections.ts';
 import { hasGrant, isPageNavigation, readGrant, redirectToWebUi } from './single-sign-on.ts';
-import { mayOpenSite } from './site-permission.ts';
+import { permittedUserOf } from './site-permission.ts';
 import { credentialsOf } from './site-request.ts';
 
 export interface SignInDeps {
@@ -20,6 +20,7 @@ export interface SignInDeps {
   authenticateTokenId: (id: string) => AuthenticatedCaller;
   /** The URL of the web UI, if single sign-on is configured. */
   webUi: () => string | undefined;
+  onSignedIn: SignedInConnections['add'];
 }
 
 /** Returns a valid session with its user. Its token is checked each time, so a revocation takes effect at once. */
@@ -44,8 +45,11 @@ export function checkSignIn(deps: SignInDeps, protectedRequest: ProtectedRequest
     const cookies = missingCookiesOf(protectedRequest, newSession(protectedRequest, grant.token));
     return { status: 302, headers: { location: `${request.origin}${grant.uri}` }, cookies };
   }
-  const admitAs = (user: AuthenticatedCaller, session: Session) =>
-    admit(request, { headers: identityHeaders(user), cookies: missingCookiesOf(protectedRequest, session) });
+  const admitAs = (user: AuthenticatedCaller, session: Session) => {
+    deps.onSignedIn(request, app.name, user);
+    const cookies = missingCookiesOf(protectedRequest, session);
+    return admit(request, { headers: identityHeaders(user), cookies });
+  };
   const signedIn = signedInSessionOf(deps, protectedRequest);
   if (signedIn) return admitAs(signedIn.user, signedIn.session);
   const { secret } = credentialsOf(request);
@@ -58,16 +62,5 @@ export function checkSignIn(deps: SignInDeps, protectedRequest: ProtectedRequest
   return credentialsPrompt(rule);
 }
 
-/** Returns the authenticated user, or undefined if they are rejected or may not open the address. */
-function readerOf(
-  { app, request }: ProtectedRequest,
-  authenticate: () => AuthenticatedCaller,
-): AuthenticatedCaller | undefined {
-  try {
-    const caller = authenticate();
-    return mayOpenSite(caller, app.record, request) ? caller : undefined;
-  } catch (thrown) {
-    if (['denied', 'invalid'].includes(asCoveyError(thrown).code)) return undefined;
-    throw thrown;
-  }
-}
+const readerOf = ({ app, request }: ProtectedRequest, authenticate: () => AuthenticatedCaller) =>
+  permittedUserOf(authenticate, app.record, request);

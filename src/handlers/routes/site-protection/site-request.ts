@@ -1,7 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { unescape as unescapeUri } from 'node:querystring';
 import { type Endpoint, parseEndpoint } from '../../../docker/connections.ts';
 import { SITE_LOGIN_NAME } from '../../../lib/site-login.ts';
 import { ACCESS_REQUEST_HEADERS } from '../../../proxy/caddy/access-subrequest.ts';
+import { formatSource } from '../../../proxy/haproxy/sessions.ts';
 
 /** A request for a protected site, as Caddy describes it. */
 export interface SiteRequest {
@@ -22,6 +24,12 @@ export interface SiteRequest {
   forwardedFor: string;
   /** Both ends of the client's connection. Undefined for IPv6, and if a proxy has sent the request. */
   connection: { client: Endpoint; server: Endpoint } | undefined;
+  /** The address and port from which the connection comes, as in HAProxy's sessions. */
+  source: string;
+  /** Whether that connection is from a trusted proxy, and not from the client. */
+  isFromProxy: boolean;
+  /** Whether the request opens a WebSocket or a stream of events. */
+  isStream: boolean;
   headers: IncomingHttpHeaders;
 }
 
@@ -35,7 +43,9 @@ export function readSiteRequest(headers: IncomingHttpHeaders, url = ''): SiteReq
   const [host, uri] = [read('host').toLowerCase(), read('uri')];
   if (!/^[\w.-]+$/.test(host) || !uri.startsWith('/')) return undefined;
   const isSecure = headers['x-forwarded-proto'] === 'https';
-  const [, client, server] = url.split(/[/?]/).map(parseEndpoint);
+  const ends = url.split(/[/?]/).slice(1);
+  const [client, server] = ends.map(parseEndpoint);
+  const [, address = '', port = ''] = /^\[?(.*?)\]?:(\d+)$/.exec(unescapeUri(ends[0] ?? '')) ?? [];
   return {
     appId: read('app'),
     isSecure,
@@ -47,6 +57,9 @@ export function readSiteRequest(headers: IncomingHttpHeaders, url = ''): SiteReq
     clientAddress: read('client'),
     forwardedFor: read('forwardedFor'),
     connection: client && server && read('forwardedFor') === '' ? { client, server } : undefined,
+    source: formatSource(address, port),
+    isFromProxy: formatSource(address, port) !== formatSource(read('client'), port),
+    isStream: read('stream') !== '',
     headers,
   };
 }

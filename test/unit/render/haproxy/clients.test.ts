@@ -131,6 +131,7 @@ it("sets explicit limits on HAProxy's buffers, open files and old processes inst
     server-state-file /var/lib/covey/haproxy/server-state
     tune.bufsize 65536
     tune.http.maxhdr 4096
+    tune.stick-counters 4
     fd-hard-limit 100000
     # Without this limit, the first health checks are spread over the longest check interval.
     max-spread-checks 800

@@ -34,6 +34,8 @@ describe('haproxy.cfg', () => {
     http-request set-var(txn.to) str(node-node1) if { so_id 2 100 } { var(txn.to) -m beg away- }
     http-request set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
     http-request deny deny_status 503 if { so_id 2 100 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
+    http-request set-var-fmt(txn.client) %[src]/%[src_port]/%[txn.id32]
+    http-request track-sc3 var(txn.client) table open-connections
     use_backend %[var(txn.to)]-http if { var(txn.to) -m found }
     use_backend http-a if { hdr(host) a }
     use_backend http-b if { hdr(host) b }
@@ -51,8 +53,13 @@ frontend https-in
     tcp-request content set-var(txn.to) str(node-node1) if { so_id 2 100 } { var(txn.to) -m beg away- }
     tcp-request content set-var(txn.to) var(txn.to),bytes(5) if { var(txn.to) -m beg away- }
     tcp-request content reject if { so_id 2 100 } { var(txn.to) -m beg node- } !{ var(txn.to) -m str node-node1 }
+    tcp-request content set-var-fmt(txn.client) %[src]/%[src_port]/%[txn.id32]
+    tcp-request content track-sc3 var(txn.client) table open-connections
     tcp-request content accept if { req.ssl_hello_type 1 }
     use_backend %[var(txn.to)]-https if { var(txn.to) -m found }
+
+backend open-connections
+    stick-table type string len 64 size 1m expire 1s
 
 backend node-node1-http
     mode http

@@ -61,6 +61,7 @@ async function statusOf({
     loadSigner: async () => undefined,
     authenticateToken: authenticate,
     authenticateTokenId: authenticate,
+    onSignedIn: () => undefined,
     webUi: () => undefined,
     isOwnCall: createOwnCallCheck({
       nodeAddresses: () => ['10.0.0.1'],

@@ -40,6 +40,7 @@ function createSite() {
     loadSigner,
     authenticateToken: authenticate,
     authenticateTokenId: authenticate,
+    onSignedIn: () => undefined,
     webUi: () => WEB_UI,
     isOwnCall: async () => false,
   });
