@@ -134,6 +134,7 @@ it('a record and its releases are written, or deleted, in one transaction', asyn
     'delete covey/releases/shop',
     'set covey/known/shop',
     'set covey/left/shop',
+    'delete covey/destroyed/shop',
     'delete covey/hold/shop',
   ]);
 });
