@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { ProjectModel } from '../compose/model.ts';
-import { siteRouteSchema } from '../entrances/routes.ts';
+import { restrictionSchema, siteRouteSchema } from '../entrances/routes.ts';
 
 /** The key under which `applySettings` stores the routes of an app's services in its model. */
 export const ROUTES_KEY = 'x-covey-routes';
@@ -22,6 +22,8 @@ const serviceRoutesSchema = z.object({
   /** The same as data, with an entry for each container port of a site. Version 0.5.0 stored neither list. */
   sites: z.array(generatedSiteSchema).optional(),
   ports: z.array(z.object({ entry: z.string(), published: z.int(), target: z.int() })).optional(),
+  /** The restrictions that proxy labels add to the generated sites. */
+  restrictions: z.array(restrictionSchema).optional(),
   /** The variables of the service that are meant for the program in it, and not for covey. */
   ignored: z.array(z.enum(ROUTE_VARIABLES)).optional(),
   /** The `container_name` that became an alias. A hand-written CADDYFILE may refer to it. */

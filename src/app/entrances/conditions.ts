@@ -1,5 +1,6 @@
 import { methodOfRule, type PortProtectionRule, type ProtectionRule } from '../protection.ts';
 import type { AccessCondition, Entrance } from './entrance.ts';
+import type { Restriction } from './routes.ts';
 
 /** @param rule must not be public */
 export function conditionOfRule(rule: ProtectionRule): AccessCondition {
@@ -20,12 +21,19 @@ export const conditionOfPortRule = ({ port, from }: PortProtectionRule): AccessC
   requiresBoth: false,
 });
 
-export const PROJECT_CONDITION: AccessCondition = {
+export const conditionOfProject = (restrictions: readonly Restriction[]): AccessCondition => ({
   rule: '',
   method: 'project',
   from: [],
   requiresBoth: false,
-};
+  digests: restrictions.map(({ digest }) => digest),
+});
+
+/** Any rule replaces a restriction of the project, whose clients covey does not know. */
+const keepsRestrictions = ({ method, digests = [] }: AccessCondition, limit: AccessCondition): boolean =>
+  method !== 'project' ||
+  digests.length === 0 ||
+  (limit.digests ?? []).every((each) => digests.includes(each));
 
 export const withoutProjectCondition = (entrance: Entrance): Entrance => ({
   ...entrance,
@@ -52,7 +60,7 @@ const REACH: readonly Entrance['clients'][] = ['nobody', 'node', 'apps', 'anyone
 
 /**
  * Returns whether every client that `entrance` admits is also admitted by `limit`. Addresses are compared
- * as they are written. Any rule replaces a restriction of the project, whose clients covey does not know.
+ * as they are written.
  */
 export function admitsNoMore(entrance: Entrance, limit: Entrance): boolean {
   if (entrance.clients === 'nobody') return true;
@@ -60,7 +68,7 @@ export function admitsNoMore(entrance: Entrance, limit: Entrance): boolean {
   const own = entrance.conditions.flatMap(clausesOf);
   return limit.conditions.every((condition) =>
     condition.method === 'project'
-      ? own.length > 0
+      ? entrance.conditions.some((each) => keepsRestrictions(each, condition))
       : clausesOf(condition).every((clause) => own.some((each) => implies(each, clause))),
   );
 }

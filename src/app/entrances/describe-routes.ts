@@ -11,9 +11,15 @@ import { isDatabasePort, isPrivateStore } from '../settings/routes/known-images.
 import { haproxyOfPorts, publishedRangesOf } from '../settings/routes/ports.ts';
 import { summaryOf } from '../settings/summary.ts';
 import { generatedBy050 } from './old-routes.ts';
-import type { AppRoutes, NetworkRoute, PortRoute, SiteRoute } from './routes.ts';
+import type { AppRoutes, NetworkRoute, PortRoute, Restriction, SiteRoute } from './routes.ts';
 import { distinctRoutes } from './routes.ts';
-import { portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
+import {
+  portRestrictionsIn,
+  portRoutesIn,
+  servicesByHostOf,
+  siteRestrictionsIn,
+  siteRoutesIn,
+} from './text-routes.ts';
 
 export interface RouteSource {
   /** A release's model, with the values that containers get. */
@@ -27,15 +33,24 @@ export interface RouteSource {
 export function describeRoutes({ config, project, isPreview }: RouteSource): AppRoutes {
   const containers = containersOf(config, project);
   const running = Object.entries(config.services).filter(([name]) => Object.hasOwn(containers, name));
+  const proxied = proxiedPortsOf(config, containers);
   const ports = [
-    ...proxiedPortsOf(config, containers),
+    ...proxied.routes,
     ...running.flatMap(([name, service]) => otherPortsOf(config, name, service)),
   ];
   const isStore = ({ service }: PortRoute) => isPrivateStore(config.services[service]?.image);
   const hostnames = running.flatMap(([, service]) =>
     service.hostname && isOnProxyNetwork(config, service) ? service.hostname.toLowerCase() : [],
   );
+  const restrictions = distinctRoutes([
+    ...Object.keys(config.services).flatMap((name) => [
+      ...siteRestrictionsIn(writtenRoutesOf(config, name, 'CADDYFILE')?.replaceAll('$CONTAINER', name) ?? ''),
+      ...(generatedRoutesOf(config)[name]?.restrictions ?? []),
+    ]),
+    ...proxied.restrictions,
+  ]);
   return {
+    ...(restrictions.length > 0 && { restrictions }),
     ...(hostnames.length > 0 && { hostnames }),
     sites: distinctRoutes(
       Object.keys(config.services).flatMap((name) => sitesDefinedBy(config, name, containers)),
@@ -74,7 +89,10 @@ export function sitesDefinedBy(config: ProjectModel, service: string, containers
 }
 
 /** Returns the ports of HAProxy. A handwritten entry can extend a generated one, so they are merged first. */
-function proxiedPortsOf(config: ProjectModel, containers: Containers): PortRoute[] {
+function proxiedPortsOf(
+  config: ProjectModel,
+  containers: Containers,
+): { routes: PortRoute[]; restrictions: Restriction[] } {
   const generated = generatedRoutesOf(config);
   const parse = (text = '') => unlessInvalid(() => parseHaproxy(text, { isOld: true })) ?? {};
   const parts = Object.entries(containers).flatMap(([service, ct]) => [
@@ -83,11 +101,13 @@ function proxiedPortsOf(config: ProjectModel, containers: Containers): PortRoute
     { ct, isGenerated: true, part: haproxyOfPorts(generated[service]?.ports ?? []) },
   ]);
   const entries = new Set(parts.flatMap(({ isGenerated, part }) => (isGenerated ? Object.keys(part) : [])));
-  return portRoutesIn(unlessInvalid(() => mergeHaproxy(parts, { isOld: true })) ?? {}, {
+  const definition = unlessInvalid(() => mergeHaproxy(parts, { isOld: true })) ?? {};
+  const routes = portRoutesIn(definition, {
     services: servicesByHostOf(containers),
     isGenerated: (entry) => entries.has(entry),
     isSpread: (service) => isReachedByPort(config, service),
   });
+  return { routes, restrictions: portRestrictionsIn(definition) };
 }
 
 /** Returns the ports that Docker publishes, and those that the settings have closed. */

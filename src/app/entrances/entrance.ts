@@ -12,6 +12,8 @@ export interface AccessCondition {
   readonly requiresBoth: boolean;
   /** Tells passwords apart. It never leaves the peer. */
   readonly passwordHash?: string;
+  /** For the method `project`, identifies its restrictions. Empty if they are unknown. */
+  readonly digests?: readonly string[];
 }
 
 /** A way to reach a container's port, and who is admitted to it. */

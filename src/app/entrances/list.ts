@@ -8,7 +8,7 @@ import {
 } from '../../render/protection.ts';
 import type { ContainerPort } from '../protection.ts';
 import { type AppAccess, isClosedRoute, isPublishedAs, singlePortsOf } from './access.ts';
-import { conditionOfPortRule, conditionOfRule, PROJECT_CONDITION } from './conditions.ts';
+import { conditionOfPortRule, conditionOfProject, conditionOfRule } from './conditions.ts';
 import type { Entrance } from './entrance.ts';
 import type { NetworkRoute, PortRoute, SiteRoute } from './routes.ts';
 
@@ -79,6 +79,11 @@ function siteEntrances(route: SiteRoute, { routes, rules }: AppAccess): Entrance
     .map(({ site }) => splitProtectedSite(site).host)
     .filter((host) => host !== EVERY_SITE && coversHost(route.host, host))
     .filter((host) => !routes.sites.some((each) => each.host === host && isBelow(root, each.path)));
+  const restrictions = (routes.restrictions ?? []).filter(
+    ({ at }) => splitProtectedSite(at).host === route.host,
+  );
+  const projectConditionAt = (path: string) =>
+    conditionOfProject(restrictions.filter(({ at }) => path.startsWith(splitProtectedSite(at).path)));
   /** Whether a site with a longer path gets the requests for this one. */
   const isTaken = (path: string) =>
     routes.sites.some(
@@ -95,7 +100,7 @@ function siteEntrances(route: SiteRoute, { routes, rules }: AppAccess): Entrance
       clients: 'anyone',
       conditions: [
         ...rulesForPath(rules, host, path).map(conditionOfRule).toReversed(),
-        ...(restricted.some((prefix) => path.startsWith(prefix)) ? [PROJECT_CONDITION] : []),
+        ...(restricted.some((prefix) => path.startsWith(prefix)) ? [projectConditionAt(path)] : []),
       ],
       site: {
         host,
@@ -120,6 +125,7 @@ function portEntrances(route: PortRoute, { routes, portRules }: AppAccess): Entr
     routes.ports.some((other) => isPublishedAs(other, port) && isPublishedAs(each, other.peer_port ?? 0));
   const rulesOf = (each: PortRoute) =>
     each.is_proxied ? portRules.filter(({ port }) => covers(port, each)) : [];
+  const restrictions = (routes.restrictions ?? []).filter(({ at }) => at === `:${route.entry}`.toLowerCase());
   const parts = rulesOf(route).length > 0 ? singlePortsOf(route) : [route];
   return parts.map((part) => ({
     kind: part.kind,
@@ -133,7 +139,7 @@ function portEntrances(route: PortRoute, { routes, portRules }: AppAccess): Entr
           (rule, index, all) => index === all.findIndex(({ from }) => isDeepStrictEqual(from, rule.from)),
         )
         .map(conditionOfPortRule),
-      ...(part.is_restricted ? [PROJECT_CONDITION] : []),
+      ...(part.is_restricted ? [conditionOfProject(restrictions)] : []),
     ],
     route: part,
   }));

@@ -4,7 +4,7 @@ import type { AccessCondition, Entrance } from './entrance.ts';
 
 interface EntranceMessage extends Pick<Entrance, 'kind' | 'name' | 'service' | 'port' | 'clients'> {
   reach: string;
-  conditions: (Omit<AccessCondition, 'from' | 'passwordHash'> & { from: string[] })[];
+  conditions: (Omit<AccessCondition, 'from' | 'passwordHash' | 'digests'> & { from: string[] })[];
 }
 
 interface EntranceChangeMessage {
@@ -66,7 +66,7 @@ function hasSameEffect(before: Entrance | undefined, after: Entrance): boolean {
   const effectOf = ({ clients, route, conditions }: Entrance) => [
     clients,
     route?.reach,
-    new Set(conditions.map(({ rule: _, from, ...rest }) => ({ ...rest, from: new Set(from) }))),
+    new Set(conditions.map(({ rule: _, digests: __, from, ...rest }) => ({ ...rest, from: new Set(from) }))),
   ];
   return (
     before !== undefined &&

@@ -27,8 +27,11 @@ export function accessChangeOf(request: AccessRequest): AccessChange {
   const multiNodeServices = Object.keys(next.ct).filter((service) =>
     next.balanced?.services.includes(service),
   );
+  const before = old ? withRenamedServices(completeAccessOf(old, request), Object.keys(next.ct)) : NO_ACCESS;
+  // A variable can change a restriction of the project too, so an ordinary deploy may do so without a commit.
+  const mayEdit = !isReplay && !request.isCodeOnly;
   return {
-    before: old ? withRenamedServices(completeAccessOf(old, request), Object.keys(next.ct)) : NO_ACCESS,
+    before: mayEdit ? { ...before, routes: { ...before.routes, restrictions: [] } } : before,
     removedServices: Object.keys(old?.ct ?? {}).filter((service) => !Object.hasOwn(next.ct, service)),
     opens,
     isReplay,

@@ -1,4 +1,5 @@
 // The ways in which a release lets clients reach its containers, before the app's rules are applied.
+import { hash } from 'node:crypto';
 import { z } from 'zod';
 
 /** An address of a site with one of its upstreams. A site with several upstreams has a route for each. */
@@ -64,10 +65,26 @@ const networkRouteSchema = z.looseObject({
 });
 export type NetworkRoute = z.output<typeof networkRouteSchema>;
 
+/** One of the project's own restrictions. covey cannot evaluate it, but can tell that it has changed. */
+export const restrictionSchema = z.looseObject({
+  /** `HOST[/PATH]` in lower case, or the name of a HAPROXY entry after a colon. */
+  at: z.string(),
+  digest: z.string(),
+});
+export type Restriction = z.output<typeof restrictionSchema>;
+
+/** @param content whatever decides which clients the restriction admits */
+export const restrictionAt = (at: string, content: unknown): Restriction => ({
+  at: at.toLowerCase(),
+  digest: `sha256-${hash('sha256', JSON.stringify(content)).slice(0, 16)}`,
+});
+
 export const releaseRoutesSchema = z.looseObject({
   sites: z.array(siteRouteSchema),
   ports: z.array(portRouteSchema),
   networks: z.array(networkRouteSchema),
+  /** Absent if there are none, or if they are unknown. */
+  restrictions: z.array(restrictionSchema).optional(),
   /** The `hostname`s of the services that the proxies can reach, which Docker's DNS resolves for them too. */
   hostnames: z.array(z.string()).optional(),
   /** True if only the sites and HAProxy's ports are known, as for a release that 0.5.0 has deployed. */

@@ -2,11 +2,11 @@
 import { domainsOfSiteAddresses, urlsOfSiteAddresses } from '../../render/caddyfile/address.ts';
 import { describeCaddyfile } from '../../render/caddyfile/describe.ts';
 import { HOST_UPSTREAM_SUFFIX, withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';
-import { pathPrefixOf } from '../../render/caddyfile/restrictions.ts';
+import { pathPrefixOf, restrictedPathsOf } from '../../render/caddyfile/restrictions.ts';
 import { describeHaproxy } from '../../render/haproxy/describe.ts';
 import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import { isDatabasePort } from '../settings/routes/known-images.ts';
-import { distinctRoutes, type PortRoute, type SiteRoute } from './routes.ts';
+import { distinctRoutes, type PortRoute, type Restriction, restrictionAt, type SiteRoute } from './routes.ts';
 
 /** Maps each name by which a proxy can refer to a container of the app to its service. Keys are lower case. */
 export type ServicesByHost = ReadonlyMap<string, string>;
@@ -17,7 +17,7 @@ export const servicesByHostOf = (containers: Readonly<Record<string, string>>): 
 
 /** Returns the routes of a CADDYFILE in which `$CONTAINER` has been replaced. */
 export function siteRoutesIn(caddyfile: string, services: ServicesByHost): SiteRoute[] {
-  return describeCaddyfile(caddyfile).flatMap(({ served, proxies, restricted }) => {
+  return describeCaddyfile(caddyfile).flatMap(({ served, proxies, restrictions }) => {
     const own = proxies.flat().flatMap(({ host, port, protocol, serverName, isFallback }) => {
       const service = services.get(withoutHostSuffix(host));
       if (service === undefined) return [];
@@ -32,10 +32,27 @@ export function siteRoutesIn(caddyfile: string, services: ServicesByHost): SiteR
     });
     const upstreams = own.length > 0 ? distinctRoutes(own) : [{ service: '', port: 0 }];
     return served.flatMap(({ host, path = '' }) =>
-      upstreams.map((each) => ({ host, path: pathPrefixOf(path), ...each, restricted: [...restricted] })),
+      upstreams.map((each) => ({
+        host,
+        path: pathPrefixOf(path),
+        ...each,
+        restricted: restrictedPathsOf(restrictions),
+      })),
     );
   });
 }
+
+export const siteRestrictionsIn = (caddyfile: string): Restriction[] =>
+  describeCaddyfile(caddyfile).flatMap(({ served, restrictions }) =>
+    served.flatMap(({ host }) =>
+      restrictions.map(({ path, words }) => restrictionAt(`${host}${path}`, words)),
+    ),
+  );
+
+export const portRestrictionsIn = (definition: HaproxyDefinition): Restriction[] =>
+  describeHaproxy(definition).flatMap(({ entry, restrictions }) =>
+    restrictions.map((line) => restrictionAt(`:${entry}`, line.trim().split(/\s+/))),
+  );
 
 /** Returns the names among `hosts` to which a CADDYFILE sends requests through a network of containers. */
 export function upstreamHostsIn(caddyfile: string, hosts: readonly string[]): string[] {
@@ -74,7 +91,7 @@ interface HaproxyContext {
 }
 
 export function portRoutesIn(definition: HaproxyDefinition, context: HaproxyContext): PortRoute[] {
-  return describeHaproxy(definition).map(({ entry, first, last, isLoopback, backend, isRestricted }) => {
+  return describeHaproxy(definition).map(({ entry, first, last, isLoopback, backend, restrictions }) => {
     const service = context.services.get(backend.ct?.toLowerCase() ?? '') ?? '';
     return {
       kind: context.isGenerated(entry) ? 'port' : 'haproxy',
@@ -87,7 +104,7 @@ export function portRoutesIn(definition: HaproxyDefinition, context: HaproxyCont
       reach: isLoopback ? 'loopback' : 'every-node',
       is_proxied: first !== 0 && !context.isSpread(service),
       is_database: isDatabasePort(backend.port),
-      is_restricted: isRestricted,
+      is_restricted: restrictions.length > 0,
       entry,
       ...(backend.peer_port !== undefined && { peer_port: backend.peer_port }),
     };

@@ -3,7 +3,7 @@ import { parseSiteAddress, type SiteAddress, servedAddresses } from './address.t
 import { readCaddyfile } from './app.ts';
 import { argTexts, type Directive, withoutMatcher } from './ast.ts';
 import { acceptsWildcardCertificate, hasCertificateSource } from './on-demand.ts';
-import { restrictedPathsOf } from './restrictions.ts';
+import { type CaddyRestriction, restrictionsOf } from './restrictions.ts';
 import { withoutSnippets } from './snippets.ts';
 import { type CaddyUpstream, proxiesIn } from './upstreams.ts';
 
@@ -25,8 +25,7 @@ export interface CaddySiteDescription {
   readonly served: readonly SiteAddress[];
   /** The upstreams of each proxy directive. */
   readonly proxies: readonly (readonly CaddyUpstream[])[];
-  /** See `restrictedPathsOf`. */
-  readonly restricted: readonly string[];
+  readonly restrictions: readonly CaddyRestriction[];
   readonly tls: CaddySiteTls;
   /** Whether Caddy passes each request to an upstream as soon as it arrives. */
   readonly isDirect: boolean;
@@ -51,7 +50,7 @@ export function describeCaddyfile(text: string): CaddySiteDescription[] {
         addresses,
         served: served[index] ?? [],
         proxies: proxiesIn(directives),
-        restricted: restrictedPathsOf(directives),
+        restrictions: restrictionsOf(directives),
         tls: tlsOf(directives),
         isDirect: !hasDirective(directives, WAITING_DIRECTIVES),
         isStandalone: addresses.every(({ host }) => isPublicName(host)) && !directives.some(needsContainer),

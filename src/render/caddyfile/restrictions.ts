@@ -9,13 +9,21 @@ type Matchers = ReadonlyMap<string, readonly Directive[]>;
 /** Returns the prefix that a path pattern selects, without a trailing slash. Empty for any path. */
 export const pathPrefixOf = (pattern: string): string => pattern.replace(/\*.*/, '').replace(/\/$/, '');
 
-/**
- * Returns the path prefixes at which a site asks for credentials or checks the client's address. The
- * result is `['']` if that applies to the complete site, or to requests that no prefix describes.
- * @param directives without imports
- */
-export function restrictedPathsOf(directives: readonly Directive[]): string[] {
-  const paths = restrictedIn(directives, { paths: [''], stripped: '', matchers: new Map() });
+/** A directive that asks for credentials or checks the client's address. */
+export interface CaddyRestriction {
+  /** The prefix of its requests. Empty for the complete site, or for requests that no prefix describes. */
+  readonly path: string;
+  /** The words that decide which clients it admits. */
+  readonly words: readonly string[];
+}
+
+/** @param directives without imports */
+export const restrictionsOf = (directives: readonly Directive[]): CaddyRestriction[] =>
+  restrictedIn(directives, { paths: [''], stripped: '', matchers: new Map() });
+
+/** Returns the distinct paths, or `['']` if one of the restrictions covers the complete site. */
+export function restrictedPathsOf(restrictions: readonly { path: string }[]): string[] {
+  const paths = restrictions.map(({ path }) => path);
   return paths.includes('') ? [''] : [...new Set(paths)];
 }
 
@@ -27,7 +35,7 @@ interface Scope {
   readonly matchers: Matchers;
 }
 
-function restrictedIn(directives: readonly Directive[], outer: Scope): string[] {
+function restrictedIn(directives: readonly Directive[], outer: Scope): CaddyRestriction[] {
   const isMatcher = ({ name }: Directive) => name.text.startsWith('@');
   const defined = directives.filter(isMatcher).map((item) => [item.name.text, linesOf(item)] as const);
   const matchers = new Map([...outer.matchers, ...defined]);
@@ -36,11 +44,22 @@ function restrictedIn(directives: readonly Directive[], outer: Scope): string[] 
     const lines = matcherOf(item, matchers);
     const own = lines.flatMap(prefixesOf).map((prefix) => `${outer.stripped}${prefix}`);
     const paths = own.length > 0 ? own : outer.paths;
-    if (AUTHENTICATING.includes(item.name.text) || lines.some(testsAddress)) return paths;
+    if (AUTHENTICATING.includes(item.name.text) || lines.some(testsAddress)) {
+      // The upstream of `forward_auth` changes with the app's name.
+      const credentials = /^(basic_?|client_)auth$/.test(item.name.text) ? (item.block ?? []) : [];
+      const words = [item.name.text, ...[...lines.filter(testsAddress), ...credentials].flatMap(wordsOf)];
+      return paths.map((path) => ({ path, words }));
+    }
     const stripped = item.name.text === 'handle_path' ? (own[0] ?? outer.stripped) : outer.stripped;
     return restrictedIn(item.block ?? [], { paths, stripped, matchers });
   });
 }
+
+const wordsOf = (item: Directive): string[] => [
+  item.name.text,
+  ...argTexts(item),
+  ...(item.block ?? []).flatMap(wordsOf),
+];
 
 /** A matcher has its lines in a block, or a single one after its name. */
 function linesOf({ args: [name, ...args], block }: Directive): readonly Directive[] {

@@ -9,8 +9,8 @@ export interface HaproxyListener {
   readonly last: number;
   readonly isLoopback: boolean;
   readonly backend: HaproxyBackend;
-  /** True if the entry's own lines test the client's address, password or certificate. */
-  readonly isRestricted: boolean;
+  /** The entry's own lines that test the client's address, password or certificate. */
+  readonly restrictions: readonly string[];
 }
 
 const LOOPBACK_BIND = /^(?:ipv[46]@)?(?:127\.[\d.]+|localhost|\[?::1\]?):[\d-]+$/;
@@ -31,8 +31,9 @@ export function describeHaproxy(definition: HaproxyDefinition): HaproxyListener[
       return entry.backends.filter(serves).map((backend) => {
         const { use_backend_option: condition = '', options = [] } = backend;
         const lines = [...(entry.frontend?.options ?? []), condition, ...options];
-        const isRestricted = verifiesClients || lines.some((line) => TESTS_CLIENT.test(line));
-        return { entry: name, ...bind, backend, isRestricted };
+        const tests = lines.filter((line) => TESTS_CLIENT.test(line));
+        const restrictions = verifiesClients ? ['verify required', ...tests] : tests;
+        return { entry: name, ...bind, backend, restrictions };
       });
     });
   });

@@ -1,7 +1,7 @@
 import { isWildcardHost } from '../../../render/wildcards.ts';
 import { type ProjectModel, type ProjectService, serviceLabelsOf } from '../../compose/model.ts';
 import type { ServiceRoutes } from '../../definition/service-routes.ts';
-import { distinctRoutes, type SiteRoute } from '../../entrances/routes.ts';
+import { distinctRoutes, restrictionAt, type SiteRoute } from '../../entrances/routes.ts';
 import { domainAddress } from '../domain.ts';
 import type { RouteEffect } from './labels/route.ts';
 import { type ProjectLabels, type SiteBranch, siteRulesOf } from './labels/site-rules.ts';
@@ -31,14 +31,23 @@ export function generateSiteRoutes(
     const directives = branches.length > 0 ? labelledLines(model, site, branches) : proxyLines(model, site);
     return block(site.path === '' ? url : `${url}, ${url}/*`, directives);
   });
+  const restrictions = labelled.flatMap(({ site, branches }) =>
+    branches.flatMap(({ path, effects }) =>
+      effects
+        .filter(restricts)
+        .map((effect) => restrictionAt(`${site.host}${path.replace(/\/$/, '')}`, effect)),
+    ),
+  );
   return {
+    ...(restrictions.length > 0 && { restrictions }),
     CADDYFILE: `# caddy v2\n${lines.join('\n')}\n`,
     sites: labelled.flatMap(({ site, branches }) => describeSite(model, site, branches)),
   };
 }
 
-const isRestricted = ({ effects }: SiteBranch): boolean =>
-  effects.some(({ kind }) => kind === 'allow' || kind === 'password');
+const restricts = ({ kind }: RouteEffect): boolean => kind === 'allow' || kind === 'password';
+
+const isRestricted = ({ effects }: SiteBranch): boolean => effects.some(restricts);
 
 const schemeOf = ({ effects }: SiteBranch) => effects.find((effect) => effect.kind === 'scheme')?.scheme;
 

@@ -252,6 +252,67 @@ describe('a shared network', () => {
   });
 });
 
+describe.each<[string, string, (admitted: string) => object, object]>([
+  [
+    'an allowlist in a CADDYFILE',
+    'shop.test/admin',
+    (admitted) => siteWith(`@no {\npath /admin*\nnot client_ip ${admitted}\n}\nrespond @no 403`),
+    {},
+  ],
+  ['a password in a CADDYFILE', 'shop.test', (user) => siteWith(`basic_auth {\n${user} aGFzaA==\n}`), {}],
+  [
+    'an allowlist in HAPROXY',
+    '2525',
+    (admitted) => {
+      const options = [`tcp-request connection reject unless { src ${admitted} }`];
+      const smtp = {
+        frontend: { mode: 'tcp', bind: ['*:2525'], options },
+        backends: [{ port: 25, peer_port: 2526 }],
+      };
+      return { environment: { HAPROXY: JSON.stringify({ smtp }) }, networks: { cluster_default: null } };
+    },
+    {},
+  ],
+  [
+    'an allowlist in a proxy label',
+    'shop.test',
+    (admitted) => ({
+      expose: [80],
+      labels: {
+        'traefik.http.routers.web.rule': 'Host(`shop.test`)',
+        'traefik.http.routers.web.middlewares': 'office',
+        'traefik.http.middlewares.office.ipallowlist.sourcerange': admitted,
+      },
+    }),
+    { addDomains: ['shop.test=web:80'] },
+  ],
+])('an edit of %s', (_, entrance, serviceFor, change) => {
+  const first = () => up(undefined, { web: serviceFor('192.0.2.1') }, change);
+  const edited = { web: serviceFor('192.0.2.2') };
+
+  test('is undone by a rollback only with --open', () => {
+    const app = up(first(), edited);
+    expect(() => rollBack(app)).toThrow(`${entrance} would admit clients`);
+    expect(admissionsOf(rollBack(app, 1, [entrance]))[entrance]).toBe('project');
+  });
+
+  test('is refused for a deploy token', () => {
+    expect(() => up(first(), edited, { deployScope: { app: 'shop' } })).toThrow(
+      'may not admit further clients',
+    );
+  });
+
+  test('is not assumed if only the code differs', () => {
+    const next = { web: { ...serviceFor('192.0.2.1'), image: 'example/web:2' } };
+    const app = up(first(), next, { deployScope: { app: 'shop' } });
+    expect(admissionsOf(rollBack(app))[entrance]).toBe('project');
+  });
+});
+
+const siteWith = (lines: string) => ({
+  environment: { CADDYFILE: `# caddy v2\nhttps://shop.test {\n${lines}\nreverse_proxy $$CONTAINER:80\n}` },
+});
+
 describe('a rollback', () => {
   test('does not serve a service again whose last domain was removed', () => {
     const app = up(shop(), undefined, { removeDomains: ['shop.test'] });
