@@ -62,10 +62,10 @@ beforeAll(async () => {
   const site = { site: '*', id: 'b', password_hash: await hashSitePassword(SITE_PASSWORD), adds: true };
   const apps = {
     wiki: {
-      domains: ['wiki.test', 'api.wiki.test'],
+      domains: ['wiki.test', 'api.wiki.test', 'pages.test'],
       protection: [{ site: '*', id: 'a', adds: true }, admin],
     },
-    shop: { domains: ['shop.firm.test', 'api.firm.test'], protection: [site, admin] },
+    shop: { domains: ['shop.firm.test', 'api.firm.test', 'store.test'], protection: [site, admin] },
     other: { domains: ['other.wiki.test'] },
   };
   const entries = Object.entries(apps).map(([name, fields]) => {
@@ -147,6 +147,43 @@ it.each<[string, string, Login, string]>([
     expect(methods).not.toContain('OPTIONS');
   },
 );
+
+it.each<[string, string, Login[], string]>([
+  ['wiki.test/', 'pages.test/a?b=c', ['token'], 'GET anna'],
+  ['pages.test/admin/x', 'wiki.test/admin/y', ['token', 'admin'], 'GET anna'],
+  ['shop.firm.test/', 'store.test/', ['site'], 'GET'],
+])(
+  'after a sign-in at %s, %s in another domain opens without a prompt',
+  async (first, second, logins, text) => {
+    const page = await newPage();
+    expect(await open(page, `https://${first}`, ...logins)).toBe(text);
+    expect([await open(page, `https://${second}`), page.url()]).toEqual([text, `https://${second}`]);
+  },
+);
+
+it('another domain gets only the sessions that the browser has', async () => {
+  const page = await newPage();
+  await open(page, 'https://shop.firm.test/', 'site');
+  expect(await open(page, 'https://store.test/admin/')).toContain('the password for /admin');
+  expect(await open(page, 'https://pages.test/')).toContain('This site is private');
+});
+
+it('another browser with the same address must sign in, also with the link that carries a session', async () => {
+  const page = await newPage();
+  await open(page, 'https://wiki.test/secret', 'token');
+  const urls: string[] = [];
+  page.on('request', (request) => urls.push(request.url()));
+  await open(page, 'https://pages.test/');
+  expect(urls.join()).not.toContain('secret');
+  const link = urls.find((url) => url.includes('covey-sessions')) ?? 'about:blank';
+  const other = await newPage();
+  for (const url of [link, 'https://pages.test/', link])
+    expect(await open(other, url)).toContain('This site is private');
+  expect([await open(other, 'https://pages.test/a', 'token'), other.url()]).toEqual([
+    'GET anna',
+    'https://pages.test/a',
+  ]);
+});
 
 it('another app in the same domain receives no cookie, and its page cannot call the app', async () => {
   const page = await newPage();

@@ -34,10 +34,11 @@ import {
   CREDENTIALS_NEED_TLS,
   MALFORMED_REQUEST,
 } from './responses.ts';
+import { createSessionTransfer } from './session-transfer.ts';
 import { admit } from './sessions.ts';
 import type { SignInDeps } from './sign-in.ts';
 import type { LoadSiteSigner } from './signing.ts';
-import type { SiteRequest } from './site-request.ts';
+import { credentialsOf, type SiteRequest } from './site-request.ts';
 
 /** Returns the hosts and URIs of the app's HTTP checks, without schemes and ports. */
 const checkedAddressesOf = memoizeByObject((record: AppRecord): ReadonlySet<string> => {
@@ -77,6 +78,7 @@ const protectedAppsOf = memoizeByObject((view: ClusterView) => {
 
 export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
   const credentialDeps = { ...deps, checkPassword: createSitePasswordCheck() };
+  const transfer = createSessionTransfer();
 
   /** Decides on a request that its address alone does not admit to these rules. */
   async function checkClient(
@@ -88,10 +90,14 @@ export function createSiteAccessCheck(deps: SiteAccessDeps): CheckSiteAccess {
     if (!request.isSecure && isServedOverTls(request, app))
       return { status: 308, headers: { location: `https://${request.host}${request.uri}` } };
     if (!request.isSecure && !unmet.every(allowsPlainHttp)) return CREDENTIALS_NEED_TLS;
-    return (
-      preflightResponse(request, app, view) ??
-      (await checkCredentials(credentialDeps, { request, app, signer: await deps.loadSigner() }, unmet))
-    );
+    const context = { request, app, signer: await deps.loadSigner() };
+    const direct = preflightResponse(request, app, view) ?? transfer.continue(context);
+    if (direct) return direct;
+    const response = await checkCredentials(credentialDeps, context, unmet);
+    if (isAdmission(response)) transfer.remember(context, unmet);
+    // A browser that sends credentials has already shown the prompt.
+    const isFirstPrompt = response.status === 401 && credentialsOf(request).secret === undefined;
+    return (isFirstPrompt && transfer.start(context)) || response;
   }
 
   const isListed = (request: SiteRequest, { from }: ProtectionRule) =>

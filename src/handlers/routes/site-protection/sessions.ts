@@ -28,7 +28,7 @@ export interface Session {
   /** The ID of the user's token, for covey's sign-in. */
   token?: string | undefined;
   /** Absent for a session that starts now. */
-  until?: number;
+  until?: number | undefined;
 }
 
 export function admit(request: SiteRequest, fields: Omit<AccessResponse, 'status'> = {}): AccessResponse {

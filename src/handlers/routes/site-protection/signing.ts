@@ -8,7 +8,8 @@ import type { Vault } from '../../secrets/index.ts';
 const site = { origin: z.string(), rule: z.string() };
 
 /** `state` is the hash of a cookie, which binds the value to one browser. */
-const redirect = { ...site, state: z.string(), uri: z.string().startsWith('/') };
+const wayBack = { origin: z.string(), state: z.string(), uri: z.string().startsWith('/') };
+const redirect = { ...site, ...wayBack };
 
 /** `others` are the IDs of further rules that the same credentials have satisfied. */
 const admission = { token: z.string().optional(), others: z.array(z.string()).optional() };
@@ -23,6 +24,14 @@ const SIGNED_SCHEMAS = {
   ticket: z.object(redirect),
   /** Sent from the web UI back to the site. */
   grant: z.object({ ...redirect, token: z.string() }),
+  /** Sent from a host without a session to another host of its app. */
+  transfer: z.object({ ...wayBack, app: z.string(), client: z.string() }),
+  /** Sent back with the sessions of that host. */
+  sessions: z.object({
+    ...wayBack,
+    app: z.string(),
+    sessions: z.array(z.object({ rule: z.string(), ...admission, until: z.number().optional() })),
+  }),
 };
 
 type SignedKind = keyof typeof SIGNED_SCHEMAS;
@@ -35,6 +44,8 @@ export const SIGNED_LIFETIMES_MS: Readonly<Record<SignedKind, number>> = {
   shared: SESSION_LIFETIME_MS,
   ticket: 15 * 60_000,
   grant: 60_000,
+  transfer: 60_000,
+  sessions: 60_000,
 };
 
 /** Signs values with a key that all nodes share, so that any node can verify them. */

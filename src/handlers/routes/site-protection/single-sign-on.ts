@@ -1,29 +1,18 @@
-import { createHash, randomBytes } from 'node:crypto';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { findApp, loadRecords } from '../../../cluster/records.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import { type AccessResponse, accessCookie, accessCookieName } from './responses.ts';
+import { startRedirect, stateHashesOf } from './browser-state.ts';
+import type { AccessResponse } from './responses.ts';
 import { type LoadSiteSigner, SIGNED_LIFETIMES_MS, type SiteSigner } from './signing.ts';
 import { mayOpenSite } from './site-permission.ts';
-import { cookieValuesOf, type SiteRequest } from './site-request.ts';
+import type { SiteRequest } from './site-request.ts';
 
 // A site redirects the browser to the web UI with a ticket. The user signs in there, on an origin
 // that no app controls, and `OpenSite` exchanges the ticket for a grant. The browser brings the
 // grant to the site, which exchanges it for a session. All targets come from signed values.
 
 const GRANT_QUERY = '?covey-grant=';
-const STATE_COOKIE_SUFFIX = 'state';
-
-/** A longer query is dropped from the URI to return to, because the ticket travels in a URL. */
-const MAX_RETURN_URI_LENGTH = 2_000;
-
-const hashOf = (state: string) => createHash('sha256').update(state).digest('base64url');
-
-const statesOf = (request: SiteRequest) =>
-  cookieValuesOf(request, accessCookieName(request, STATE_COOKIE_SUFFIX)).filter((state) =>
-    /^[\w-]{22}$/.test(state),
-  );
 
 /** Whether a user is opening a page in a browser. Other clients get the prompt for a token. */
 export const isPageNavigation = ({ method, headers }: SiteRequest): boolean =>
@@ -34,14 +23,10 @@ export function redirectToWebUi(
   request: SiteRequest,
   { webUi, app, rule, signer }: { webUi: string; app: string; rule: string; signer: SiteSigner },
 ): AccessResponse {
-  // Several tabs may sign in at once, so they share the cookie.
-  const [state = randomBytes(16).toString('base64url')] = statesOf(request);
-  const uri = request.uri.length > MAX_RETURN_URI_LENGTH ? request.path : request.uri;
-  const ticket = signer.sign('ticket', { origin: request.origin, rule, state: hashOf(state), uri });
-  const name = accessCookieName(request, STATE_COOKIE_SUFFIX);
-  const cookie = { name, value: state, lifetimeMs: SIGNED_LIFETIMES_MS.ticket };
+  const { cookie, wayBack } = startRedirect(request, 'state', SIGNED_LIFETIMES_MS.ticket);
+  const ticket = signer.sign('ticket', { ...wayBack, rule });
   const location = `${webUi}/#/site/${encodeURIComponent(app)}/${ticket}`;
-  return { status: 302, headers: { location }, cookies: [accessCookie(request, cookie)] };
+  return { status: 302, headers: { location }, cookies: [cookie] };
 }
 
 /** Whether the request comes back from the web UI. */
@@ -55,7 +40,7 @@ export function readGrant(
 ): { token: string; uri: string } | undefined {
   const grant = signer.open('grant', request.uri.slice(request.path.length + GRANT_QUERY.length));
   if (grant?.origin !== request.origin || !ruleIds.includes(grant.rule)) return undefined;
-  return statesOf(request).some((state) => hashOf(state) === grant.state) ? grant : undefined;
+  return stateHashesOf(request, 'state').includes(grant.state) ? grant : undefined;
 }
 
 /** Handles `OpenSite`. A site user learns nothing about an app from it, not even whether it exists. */

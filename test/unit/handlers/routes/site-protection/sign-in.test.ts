@@ -30,8 +30,17 @@ function createSite() {
   };
   const protection: ProtectionRule[] = [{ site: '*', id: 'first' }];
   const domains = ['shop.com', '*.shop.com', 'shop.org'];
+  const caddyfile = `# caddy v2\n${domains.join(', ')} {\nrespond ok\n}`;
   const stored = () =>
-    JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', owner: 'owner', domains, protection });
+    JSON.stringify({
+      repo_url: 'r',
+      branch: 'b',
+      master: 'n1',
+      owner: 'owner',
+      domains,
+      caddyfile,
+      protection,
+    });
   const clock = { now: 0 };
   const loadSigner = async () => createSiteSigner('key', () => clock.now);
   const check = createSiteAccessCheck({
@@ -217,4 +226,25 @@ test('a ticket with a changed origin gets no grant', async () => {
   const changed = Buffer.from(payload, 'base64url').toString().replace('shop.com', 'other.com');
   const ticket = `${Buffer.from(changed).toString('base64url')}.${signature}`;
   await expect(openSite(ticket, 'viewer')).rejects.toMatchObject({ code: 'invalid' });
+});
+
+test('a session is transferred only to an exact host, and only from the address that has asked for it', async () => {
+  const { visit } = createSite();
+  const from = (client: string, cookie = '') => ({
+    'sec-fetch-dest': 'document',
+    'covey-client': client,
+    cookie,
+  });
+  const session = (await visit('https://shop.org/', { ...from('192.0.2.1'), ...withToken('admin') })).cookie;
+  expect(await visit('https://any.shop.com/', from('192.0.2.1'))).toMatchObject({ status: 401 });
+  expect(await visit('https://shop.com/', from('192.0.2.2'))).toMatchObject({ status: 401 });
+  const { location, cookie: state } = await visit('https://shop.com/', from('192.0.2.1'));
+  const statusAfterTransferFrom = async (client: string) => {
+    const reply = await visit(location, from(client, session));
+    const { cookie } = await visit(reply.location, from('192.0.2.1', state));
+    return (await visit('https://shop.com/', { cookie })).status;
+  };
+  expect([await statusAfterTransferFrom('192.0.2.2'), await statusAfterTransferFrom('192.0.2.1')]).toEqual([
+    401, 204,
+  ]);
 });
