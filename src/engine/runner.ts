@@ -163,7 +163,7 @@ export async function runStepAfterCommit(
   step: Step,
   options: Pick<RunPlanOptions, 'performer' | 'onChange' | 'signal' | 'journal'>,
   results: Map<string, unknown>,
-): Promise<{ failed: boolean; warnings: Problem[] }> {
+): Promise<{ failed: boolean; warnings: Problem[]; isUnavailable?: boolean }> {
   const warnings: Problem[] = [];
   try {
     const result = await runAndReportStep(step, options, results);
@@ -179,7 +179,11 @@ export async function runStepAfterCommit(
     warnings.push(createWarning('step-failed', { node, subject: id, message }));
     // if this write fails, recovery runs the step once more
     if (leftToOthers) await options.journal.end(step, null).catch(() => undefined);
-    return { failed: true, warnings };
+    return {
+      failed: true,
+      warnings,
+      isUnavailable: !leftToOthers && asCoveyError(thrown).code === 'unavailable',
+    };
   }
 }
 

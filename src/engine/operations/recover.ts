@@ -89,8 +89,10 @@ export async function recoverOperation(
   const live = liveMemberNames(members);
   let undoRemarks: string[] = [];
   let owed: Step[] = [];
+  const master = stored && masterOf(app, stored.value);
   if (committed) {
     let isFinished = true;
+    let awaitsMaster = false;
     const results = new Map(Object.entries(entry.results));
     // A failover must not wait for a connection to the lost master to time out at each step.
     const isSkipped = (node: string) =>
@@ -98,17 +100,18 @@ export async function recoverOperation(
     for (const step of unfinishedSteps(entry).filter(
       (each) => isUndoneByCoordinator(each) || !isSkipped(each.node),
     )) {
-      const { failed, warnings } = await runStepAfterCommit(step, options, results);
+      const { failed, warnings, isUnavailable } = await runStepAfterCommit(step, options, results);
       for (const warning of warnings) logger.warn(problemText(warning));
       if (failed) isFinished = false;
+      // Without its steps, the master could go on serving the previous release.
+      if (isUnavailable && step.node === master && !isMasterLost) awaitsMaster = true;
     }
     // No node cleans up after a rename automatically, and a new app would inherit the snapshots.
-    if (!isFinished && (waitsForAllNodes || entry.operation === 'rename'))
+    if (!isFinished && (waitsForAllNodes || awaitsMaster || entry.operation === 'rename'))
       throw new CoveyError('unavailable', `An earlier ${entry.operation} of ${app} is not finished yet.`, {
         hint: "Check this peer's log for the remaining steps and their nodes. covey retries them automatically.",
       });
   } else {
-    const master = stored && masterOf(app, stored.value);
     const isAwaited = (node: string) =>
       !hasLeft(node) &&
       (waitsForAllNodes ||

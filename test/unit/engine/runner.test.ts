@@ -212,6 +212,7 @@ describe('runPlan', () => {
     };
     expect(await runStepAfterCommit(late, options, results)).toEqual({
       failed: true,
+      isUnavailable: false,
       warnings: [aWarning('step-failed', { message: 'broke. The step "send" failed on node1.' })],
     });
     expect([written, results.size]).toEqual([['end late'], 0]);
@@ -244,6 +245,7 @@ describe('runPlan', () => {
     const end = async () => Promise.reject(new CoveyError('unavailable', 'no leader'));
     expect(await runStepAfterCommit(late, { ...options, journal: { ...journal, end } }, new Map())).toEqual({
       failed: true,
+      isUnavailable: true,
       warnings: [keptWarning, aWarning('step-failed', { message: expect.stringContaining('no leader') })],
     });
   });

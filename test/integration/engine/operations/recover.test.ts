@@ -200,6 +200,13 @@ describe('recovery of a committed operation', () => {
       ['clear@n1', 'begins'],
       undefined,
     ],
+    ["keeps the master's steps while the master is down", ['leave', ['n1']], ['clear@n2'], NOT_FINISHED],
+    [
+      'lets a failover start while the master is down',
+      ['deploy', ['n1'], true],
+      ['clear@n2', 'begins'],
+      undefined,
+    ],
   ])('%s', async (_, args, did, error) => {
     await writeAbandonedJournal(true);
     const outcome = await runNextOperation(...args);
