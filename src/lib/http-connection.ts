@@ -12,3 +12,12 @@ export function asHttpConnection(socket: Socket): Duplex {
   // The request receives the errors that matter. Later ones come from discarding the socket.
   return connection.on('error', () => undefined);
 }
+
+/** The most that covey reads of an app's response headers. Node.js would reject more than 16 KiB. */
+export const MAX_RESPONSE_HEADER_BYTES = 256 * 1024;
+
+/** The same as options of an HTTP/2 session, which would also reject more than 128 headers. */
+export const HTTP2_HEADER_LIMITS = {
+  maxHeaderListPairs: 4_096,
+  settings: { maxHeaderListSize: MAX_RESPONSE_HEADER_BYTES },
+} as const;

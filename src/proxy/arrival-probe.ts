@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { hasCode } from '../lib/files.ts';
+import { MAX_RESPONSE_HEADER_BYTES } from '../lib/http-connection.ts';
 import type { CaddyConfig } from './caddy/config-schema.ts';
 
 /** HAProxy, CDNs and load balancers route this path as they route a CA's challenge. */
@@ -83,6 +84,7 @@ async function requestHeaders(
     path: `${PROBE_PATH}?${randomBytes(8).toString('hex')}`,
     headers: { host, 'user-agent': 'covey' },
     agent: false,
+    maxHeaderSize: MAX_RESPONSE_HEADER_BYTES,
     signal,
   };
   const request =

@@ -1,6 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { request as requestTls, Agent as TlsAgent } from 'node:https';
 import { createSecureContext } from 'node:tls';
+import { MAX_RESPONSE_HEADER_BYTES } from '../../lib/http-connection.ts';
 import type { DrillResponse } from '../expected.ts';
 import { type DrillClient, type DrillTarget, readResponseBody } from './client.ts';
 
@@ -55,7 +56,15 @@ function startRequest(
   signal: AbortSignal,
 ): { request: ClientRequest; response: Promise<IncomingMessage>; hasResponse: () => boolean } {
   const { scheme, host, path } = site;
-  const options = { host: address, port, path, agent, signal, headers: { ...headers, host } };
+  const options = {
+    host: address,
+    port,
+    path,
+    agent,
+    signal,
+    headers: { ...headers, host },
+    maxHeaderSize: MAX_RESPONSE_HEADER_BYTES,
+  };
   // The certificate is not verified. Only the nodes have the cluster's CA, and the purpose here is
   // to test whether the site responds.
   const tls = { secureContext, servername: host, rejectUnauthorized: false };

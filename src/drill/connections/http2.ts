@@ -1,6 +1,7 @@
 import { on, once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { HTTP2_HEADER_LIMITS } from '../../lib/http-connection.ts';
 import type { DrillResponse } from '../expected.ts';
 import { type DrillClient, type DrillTarget, readResponseBody } from './client.ts';
 
@@ -24,7 +25,10 @@ export function createHttp2Client(target: DrillTarget): DrillClient {
     const socket = openSocket(target);
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
-    const session = connect(`https://${target.site.host}`, { createConnection: () => socket });
+    const session = connect(`https://${target.site.host}`, {
+      createConnection: () => socket,
+      ...HTTP2_HEADER_LIMITS,
+    });
     current = session;
     // Streams in progress continue after GOAWAY, but the next request needs a new session.
     session.on('goaway', () => retire(session));

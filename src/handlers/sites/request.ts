@@ -5,7 +5,7 @@ import { isIP, type Socket } from 'node:net';
 import { unescape as percentDecode } from 'node:querystring';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import { SITE_CHECK_USER_AGENT } from '../../app/definition/checks.ts';
-import { asHttpConnection } from '../../lib/http-connection.ts';
+import { asHttpConnection, MAX_RESPONSE_HEADER_BYTES } from '../../lib/http-connection.ts';
 
 /** The result of one request. A field is absent if the request failed before that stage. */
 export interface SiteExchange {
@@ -14,7 +14,6 @@ export interface SiteExchange {
   response?: { status: number; headers: IncomingHttpHeaders };
 }
 
-const MAX_HEADER_BYTES = 256 * 1024;
 const MAX_BODY_BYTES = 1024 * 1024;
 const BODY_TIMEOUT_MS = 1_000;
 
@@ -84,7 +83,7 @@ async function readResponseHead(
       ...headers,
     },
     auth: url.username === '' ? undefined : percentDecode(`${url.username}:${url.password}`),
-    maxHeaderSize: MAX_HEADER_BYTES,
+    maxHeaderSize: MAX_RESPONSE_HEADER_BYTES,
   });
   outgoing.on('error', ignoreLateError).end();
   const [response] = (await once(outgoing, 'response', { signal })) as [IncomingMessage];

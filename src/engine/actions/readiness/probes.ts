@@ -6,7 +6,11 @@ import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Upstream } from '../../../app/entrances/upstreams.ts';
 import { hasCode } from '../../../lib/files.ts';
-import { asHttpConnection } from '../../../lib/http-connection.ts';
+import {
+  asHttpConnection,
+  HTTP2_HEADER_LIMITS,
+  MAX_RESPONSE_HEADER_BYTES,
+} from '../../../lib/http-connection.ts';
 
 /** A probe is repeated after this time, because one that was sent too early may get no response. */
 const PROBE_TIMEOUT_MS = 30_000;
@@ -85,7 +89,13 @@ async function sendRequest(
     return await new Promise((resolve, reject) => {
       const onResponse = ({ statusCode }: IncomingMessage) => resolve(statusCode);
       const createConnection = () => asHttpConnection(socket);
-      request({ path: '/', headers: { host: authority, ...headers }, createConnection, signal })
+      request({
+        path: '/',
+        headers: { host: authority, ...headers },
+        createConnection,
+        maxHeaderSize: MAX_RESPONSE_HEADER_BYTES,
+        signal,
+      })
         .on('response', onResponse)
         .on('upgrade', onResponse)
         .on('error', reject)
@@ -102,7 +112,7 @@ async function sendHttp2Request(
   origin: string,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const session = connectHttp2(origin, { createConnection: () => socket });
+  const session = connectHttp2(origin, { createConnection: () => socket, ...HTTP2_HEADER_LIMITS });
   try {
     return await new Promise((resolve, reject) => {
       session.on('error', reject);

@@ -181,3 +181,14 @@ it('a timeout names the container that does not respond, and not one whose last 
     waitUntilUp(depsWith(['auth', 'web'], 2_000), { project: 'shop', sites }, options),
   ).rejects.toThrow(`Container web did not respond on port ${web.port}`);
 });
+
+it('a response with large or many headers is a response', async () => {
+  const cookies = Array.from({ length: 200 }, (_, index) => `c${index}=${'x'.repeat(200)}`);
+  const lines = cookies.map((cookie) => `Set-Cookie: ${cookie}\r\n`).join('');
+  const http1 = await listen((_, socket) => socket.end(`HTTP/1.1 200 OK\r\n${lines}\r\n`));
+  const h2c = await start(
+    createH2c((_, response) => response.writeHead(200, { 'set-cookie': cookies }).end()),
+  );
+  expect(await requestStatus(http1, signal)).toBe(200);
+  expect(await requestStatus({ ...h2c, protocol: 'h2c' }, signal)).toBe(200);
+});
