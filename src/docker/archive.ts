@@ -1,4 +1,4 @@
-import { chmod, mkdir } from 'node:fs/promises';
+import { chmod, mkdir, readdir } from 'node:fs/promises';
 import { feedCommand, streamCommandOutput, withDefaultUmask } from '../lib/command.ts';
 
 /**
@@ -9,9 +9,25 @@ import { feedCommand, streamCommandOutput, withDefaultUmask } from '../lib/comma
 export function createTarStream(
   dir: string,
   signal: AbortSignal,
+  entries: readonly string[] = ['.'],
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const args = ['--create', '--file', '-', '--directory', dir, '.'];
+  const args = ['--create', '--file', '-', '--directory', dir, '--', ...entries];
   return streamCommandOutput('tar', args, { signal, label: 'tar --create' });
+}
+
+/** The parts of a release's `.git` that a checkout needs. None of them changes after the fetch. */
+const REPOSITORY_ENTRIES = ['HEAD', 'config', 'objects', 'refs', 'packed-refs', 'shallow', 'modules', 'lfs'];
+
+/**
+ * Like `createTarStream`, for a release's `.git`. covey adds its own files to that directory while another
+ * node reads it, and tar would fail if it saw the directory change.
+ */
+export async function* createRepositoryTarStream(
+  gitDir: string,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const entries = (await readdir(gitDir)).filter((name) => REPOSITORY_ENTRIES.includes(name));
+  yield* createTarStream(gitDir, signal, entries);
 }
 
 /**

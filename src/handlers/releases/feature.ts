@@ -1,6 +1,6 @@
 import { isInPeerImage } from '../../config/cli-environment.ts';
 import { clusterCredentialDirs } from '../../config/live-settings.ts';
-import { createTarStream } from '../../docker/archive.ts';
+import { createRepositoryTarStream } from '../../docker/archive.ts';
 import { type Compose, createCompose } from '../../docker/compose/compose.ts';
 import { listArchivedReleases } from '../../docker/release-cleanup.ts';
 import { composeWithRemovalHook } from '../../docker/removal-hook.ts';
@@ -71,7 +71,7 @@ export function releasesFeature(
   const releases: ReleaseDeps = {
     deployments: (app) => listReleaseDirs(deployRoot, app),
     putAway: (app) => listArchivedReleases(deployRoot, app),
-    pack: createTarStream,
+    pack: createRepositoryTarStream,
   };
   const transfers = startReleaseTransfers({ ...peers, releases, pace, logger });
   return {

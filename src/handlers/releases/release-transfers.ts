@@ -34,7 +34,7 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
   const take = createReleaseFetcher({ ...deps, open: tls && open });
   const send = createTransferSource('releases', { pace }, async (link) => {
     const { app, folder, unpacks } = await link.receive('release');
-    const dir = await findReleaseDirectory(releases, { app, folder, gitOnly: true });
+    const dir = await findReleaseDirectory(releases, { app, folder });
     const content = Readable.from(releases.pack(join(dir, '.git'), link.signal), { objectMode: false });
     return sendAndConfirm(link, content, unpacks);
   });

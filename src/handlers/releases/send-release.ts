@@ -10,7 +10,7 @@ export interface ReleaseDeps {
    * Returns the full paths of an app's archived releases, which contain only a `.git` directory.
    */
   putAway(app: string): Promise<string[]>;
-  /** Streams a directory as an archive, and fails if the archive is incomplete. */
+  /** Streams a release's `.git` as an archive, and fails if the archive is incomplete. */
   pack(dir: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
@@ -20,10 +20,9 @@ export interface ReleaseDeps {
  */
 export async function findReleaseDirectory(
   { deployments, putAway }: Pick<ReleaseDeps, 'deployments' | 'putAway'>,
-  { app, folder, gitOnly }: Pick<ReleaseRequest__Output, 'app' | 'folder' | 'gitOnly'>,
+  { app, folder }: Pick<ReleaseRequest__Output, 'app' | 'folder'>,
 ): Promise<string> {
-  const directories = app === '' ? [] : await deployments(app);
-  if (app !== '' && gitOnly) directories.push(...(await putAway(app)));
+  const directories = app === '' ? [] : [...(await deployments(app)), ...(await putAway(app))];
   const dir = directories.find((each) => basename(each) === folder);
   if (dir !== undefined) return dir;
   throw new CoveyError('not-found', `This node has no release ${JSON.stringify(folder)} of ${app}.`);
@@ -36,7 +35,7 @@ export function releaseHandler(deps: ReleaseDeps): RpcHandlers['Peer']['Release'
   return async function* (request, { signal }) {
     const dir = await findReleaseDirectory(deps, request);
     let total = 0;
-    for await (const data of deps.pack(request.gitOnly ? join(dir, '.git') : dir, signal)) {
+    for await (const data of deps.pack(join(dir, '.git'), signal)) {
       total += data.length;
       yield { data };
     }

@@ -1,8 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { lstat, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createTarStream, extractTarStream } from '../../../src/docker/archive.ts';
+import { createRepositoryTarStream, createTarStream, extractTarStream } from '../../../src/docker/archive.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
@@ -40,6 +41,21 @@ describe('packing and unpacking an archive', () => {
       code: 'failed',
       message: expect.stringContaining('No such file'),
     });
+  });
+
+  it('packs a repository while covey adds its own files to it', async () => {
+    await mkdir(inTempDir('given', 'objects'));
+    await writeFile(inTempDir('given', 'objects', 'pack'), Buffer.alloc(8_000_000));
+    await writeFile(inTempDir('given', 'covey-settings.json'), '{}');
+    async function* whilePinning() {
+      for await (const chunk of createRepositoryTarStream(inTempDir('given'), signal)) {
+        await writeFile(inTempDir('given', `covey-${randomUUID()}.json`), '{}');
+        await rm(inTempDir('given', 'covey-settings.json'), { force: true });
+        yield chunk;
+      }
+    }
+    await extractTarStream(whilePinning(), staging, signal);
+    expect(await readdir(staging, { recursive: true })).toEqual(['objects', 'objects/pack']);
   });
 
   it('terminates tar if the reader stops early or the caller aborts', async () => {

@@ -6,7 +6,7 @@ import { projectOf } from '../../../src/app/identity.ts';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { createTarStream } from '../../../src/docker/archive.ts';
+import { createRepositoryTarStream } from '../../../src/docker/archive.ts';
 import { createCompose } from '../../../src/docker/compose/compose.ts';
 import { retainedImageName } from '../../../src/docker/images/image-name.ts';
 import { listArchivedReleases } from '../../../src/docker/release-cleanup.ts';
@@ -74,7 +74,7 @@ async function startNode(
   const releaseDeps = {
     deployments: (app: string) => listReleaseDirs(deployRoot, app),
     putAway: (app: string) => listArchivedReleases(deployRoot, app),
-    pack: createTarStream,
+    pack: createRepositoryTarStream,
   };
   const releases = startReleaseTransfers({ releases: releaseDeps, channels, port, address, tls, logger });
   const actions = actionsWith({

@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { createTarStream } from '../../../../src/docker/archive.ts';
+import { createRepositoryTarStream } from '../../../../src/docker/archive.ts';
 import { listArchivedReleases } from '../../../../src/docker/release-cleanup.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
 import { createStepTurns } from '../../../../src/engine/guards/turns.ts';
@@ -76,7 +76,7 @@ export async function startReleaseCluster(
   const releaseDeps: ReleaseDeps = {
     deployments: (app) => listReleaseDirs(given, app),
     putAway: (app) => listArchivedReleases(given, app),
-    pack: createTarStream,
+    pack: createRepositoryTarStream,
     ...sourceOverrides,
   };
   const address = async (node: string) => (node === 'nobody' ? undefined : '127.0.0.1');
