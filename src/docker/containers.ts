@@ -122,6 +122,18 @@ export interface Container {
 }
 
 /**
+ * Compose sets this label on each container, and on no image. An image that it has built has the labels
+ * of the project and the service, which a container from `docker run` inherits.
+ */
+const ONE_OFF_LABEL = 'com.docker.compose.oneoff';
+
+/** Returns the label filter for the containers of a compose project. */
+export const projectContainerLabels = (project: string): string[] => [
+  `com.docker.compose.project=${project}`,
+  ONE_OFF_LABEL,
+];
+
+/**
  * Returns all containers, or those that match a project, volume or name, sorted by name. Skips
  * containers that are removed during the call.
  */
@@ -132,7 +144,7 @@ export async function listContainers(
   unchanged?: ReadonlyMap<string, Container>,
 ): Promise<Container[]> {
   const filters: Record<string, string[]> = {
-    ...(project === undefined ? {} : { label: [`com.docker.compose.project=${project}`] }),
+    ...(project === undefined ? {} : { label: projectContainerLabels(project) }),
     ...(volume === undefined ? {} : { volume: [volume] }),
     // Docker treats the name filter as a regular expression.
     ...(name === undefined ? {} : { name: [`^${name.replaceAll('.', '[.]')}$`] }),
@@ -162,7 +174,8 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
     ...(Aliases ?? []),
     ...(service ? [service] : []),
   ];
-  const oneOff = labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
+  const oneOff = labels[ONE_OFF_LABEL]?.toLowerCase() === 'true';
+  const composeLabels = ONE_OFF_LABEL in labels ? labels : {};
   const mountTargets = (info.Mounts ?? []).map(({ Destination }) => Destination);
   const isDatabase = info.Config.ExposedPorts && runsDatabaseServer(info.Config, mountTargets);
   const endpoints = endpointsOf(info);
@@ -172,8 +185,8 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
   return {
     id: info.Id,
     name: info.Name.replace(/^\//, ''),
-    project: labels['com.docker.compose.project'] ?? '',
-    service: labels['com.docker.compose.service'] ?? '',
+    project: composeLabels['com.docker.compose.project'] ?? '',
+    service: composeLabels['com.docker.compose.service'] ?? '',
     number: Number(labels['com.docker.compose.container-number'] ?? 0),
     workingDir: labels['com.docker.compose.project.working_dir'] ?? '',
     dependsOn: parseDependsOn(labels[DEPENDS_ON_LABEL] ?? labels['com.docker.compose.depends_on'] ?? ''),

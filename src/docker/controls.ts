@@ -4,6 +4,7 @@ import type Docker from 'dockerode';
 import { z } from 'zod';
 import { toleratesStalls } from '../lib/stalls.ts';
 import { stopGraceSecondsOf } from './compose/timeouts.ts';
+import { projectContainerLabels } from './containers.ts';
 import { type DockerCallOptions, ignoreDockerStatus, type RunDockerRequest } from './docker-call.ts';
 import { runPreStop } from './pre-stop.ts';
 
@@ -149,7 +150,7 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
 
     stoppingContainers: (project, options) =>
       call(`list the stopping containers of project ${project}`, options, async (abortSignal) => {
-        const label = [`com.docker.compose.project=${project}`];
+        const label = projectContainerLabels(project);
         const listed = await docker.listContainers({ filters: { label, status: ['running'] }, abortSignal });
         if (listed.length === 0) return [];
         const running = [];

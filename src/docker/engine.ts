@@ -1,7 +1,7 @@
 import Docker from 'dockerode';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { type AttachedContainerApi, createAttachedContainerApi } from './attached-containers.ts';
-import { type Container, listContainers, watchContainers } from './containers.ts';
+import { type Container, listContainers, projectContainerLabels, watchContainers } from './containers.ts';
 import { type ContainerControls, createContainerControls } from './controls.ts';
 import {
   callDocker,
@@ -150,7 +150,7 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
         `report the disk usage of the containers of project ${project}`,
         options,
         async (abortSignal) => {
-          const filters = { label: [`com.docker.compose.project=${project}`] };
+          const filters = { label: projectContainerLabels(project) };
           const listed = await docker.listContainers({ all: true, size: true, filters, abortSignal });
           return listed.reduce((sum, each) => sum + ((each as { SizeRw?: number }).SizeRw ?? 0), 0);
         },

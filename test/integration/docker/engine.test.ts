@@ -2,7 +2,7 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import type { CoveyError } from '../../../src/lib/errors.ts';
@@ -32,6 +32,15 @@ describe('containers', () => {
     expect(await engine.containers({ project })).toEqual([]);
     await engine.stopContainer(id);
     await expect(engine.renameContainer(id, 'other')).rejects.toMatchObject({ code: 'not-found' });
+  });
+
+  it('do not include one from `docker run` that has only the labels of an image that Compose built', async () => {
+    const labels = [`project=${project}`, 'service=db'].map((each) => `--label=com.docker.compose.${each}`);
+    const name = `${project}-rescue`;
+    onTestFinished(() => engine.removeContainer(name, { force: true }));
+    await runCommand('docker', ['create', '--name', name, ...labels, TINY_IMAGE, 'sleep', '600']);
+    expect(await engine.containers({ project })).toEqual([]);
+    expect(await engine.container(name)).toMatchObject({ project: '', service: '' });
   });
 
   it('are active while running, paused or restarting, until a stop without a grace period', async () => {

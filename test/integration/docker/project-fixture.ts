@@ -8,7 +8,12 @@ export const engine = createDockerEngine();
 export let project: string;
 
 /** Returns the `docker` arguments that label a resource as part of the project. */
-export const label = () => ['--label', `com.docker.compose.project=${project}`];
+export const label = () => [
+  '--label',
+  `com.docker.compose.project=${project}`,
+  '--label',
+  'com.docker.compose.oneoff=False',
+];
 
 /** Starts a container in the project and returns its ID. */
 export async function start(...args: string[]): Promise<string> {

@@ -52,7 +52,16 @@ export async function startApp(env: Readonly<Record<string, string>> = {}): Prom
   const project = `coveytest${randomBytes(3).toString('hex')}`;
   const name = `covey-test-${project}-web-1`;
   await runCommand('docker', [
-    ...['run', '--detach', '--name', name, '--label', `com.docker.compose.project=${project}`],
+    ...[
+      'run',
+      '--detach',
+      '--name',
+      name,
+      '--label',
+      `com.docker.compose.project=${project}`,
+      '--label',
+      'com.docker.compose.oneoff=False',
+    ],
     ...Object.entries(env).flatMap(([key, value]) => ['--env', `${key}=${value}`]),
     ...['--entrypoint', 'node', 'node:26-trixie-slim', '-e', SERVER],
   ]);

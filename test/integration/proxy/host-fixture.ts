@@ -51,7 +51,7 @@ export function useHost() {
         flags = [],
       }: { port: number; networks: string[]; flags?: string[] },
     ): Promise<string> {
-      const labels = [`project=${project}`, `service=${service}`].map(
+      const labels = [`project=${project}`, `service=${service}`, 'oneoff=False'].map(
         (each) => `--label=com.docker.compose.${each}`,
       );
       const command = [images.peerDeps, 'node', '--eval', SERVER, `${port}`];

@@ -43,7 +43,7 @@ beforeAll(async () => {
   node = await startNode({ network, leaving: 500 });
   await run([
     ...['docker', 'run', '--detach', '--name', container, '--network', network],
-    ...['--label', `com.docker.compose.project=${project}`],
+    ...['--label', `com.docker.compose.project=${project}`, '--label', 'com.docker.compose.oneoff=False'],
     ...['--entrypoint', 'node', 'node:26-trixie-slim', '-e', SERVER],
   ]);
   const members = [{ name: 'n1', address: '192.0.2.7' }];

@@ -66,7 +66,11 @@ export async function startContainer(
 ): Promise<string> {
   const project = projectOf(app);
   const name = `${project}-${service}-${node}-${randomBytes(2).toString('hex')}`;
-  const labels = { 'com.docker.compose.project': project, 'com.docker.compose.service': service };
+  const labels = {
+    'com.docker.compose.project': project,
+    'com.docker.compose.service': service,
+    'com.docker.compose.oneoff': 'False',
+  };
   const options = Object.entries(labels).flatMap(([key, value]) => ['--label', `${key}=${value}`]);
   const command = [TINY_IMAGE, '/bin/sh', '-c', script];
   await runCommand('docker', ['run', '--detach', '--name', name, ...options, ...flags, ...command]);

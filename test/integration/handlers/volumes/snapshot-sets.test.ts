@@ -42,7 +42,7 @@ beforeAll(async () => {
   }
   await docker(
     ...['run', '--detach', '--name', APP, '--network', 'none', '--cpus', '0.5'],
-    ...['--label', `com.docker.compose.project=${APP}`],
+    ...['--label', `com.docker.compose.project=${APP}`, '--label', 'com.docker.compose.oneoff=False'],
     ...['--health-cmd', 'true', '--health-interval', '2s', '--health-retries', '1'],
     ...['--volume', `${VOLUMES[0]}:/a`, '--volume', `${VOLUMES[1]}:/b`, TINY_IMAGE, 'sh', '-c', WRITER],
   );

@@ -50,7 +50,7 @@ async function startForwardedApp() {
     await engine.removeContainer(name, { force: true });
     await engine.removeNetwork(project);
   });
-  const labels = [`project=${project}`, 'service=db', 'project.working_dir=/deploy/release'];
+  const labels = [`project=${project}`, 'service=db', 'oneoff=False', 'project.working_dir=/deploy/release'];
   await runCommand('docker', [
     ...['run', '--detach', '--name', name, '--network', project],
     ...labels.flatMap((label) => ['--label', `com.docker.compose.${label}`]),
