@@ -192,7 +192,15 @@ function migrateWarnings(
     ...common.unwanted.map((volume) =>
       skipped(volume, `is not copied: ${name} has no replicated volume of that name`),
     ),
-    ...(existingPairs.length > 0 ? [safetySnapshotWarning(name, BEFORE_MIGRATE_LABEL)] : []),
+    ...(existingPairs.length > 0
+      ? [
+          safetySnapshotWarning(
+            name,
+            existingPairs.map(({ target }) => target),
+            BEFORE_MIGRATE_LABEL,
+          ),
+        ]
+      : []),
     ...(inMaintenance ? [staysOn] : []),
     ...(isSlaveDown ? [outdatedReplicaWarning(slave)] : []),
   ];

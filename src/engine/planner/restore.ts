@@ -1,6 +1,7 @@
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { assertNotImporting, staysStoppedWarnings } from '../../app/stopped.ts';
+import { restoreCommandOf } from '../../app/suggested-commands.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -63,7 +64,11 @@ export function restoreWarnings(
   return [
     ...staysStoppedWarnings(existing),
     ...choices.map((choice) => chosenSnapshotWarning(choice, input)),
-    safetySnapshotWarning(existing.name, label),
+    safetySnapshotWarning(
+      existing.name,
+      choices.map(({ volume }) => volume),
+      label,
+    ),
     ...outdatedReplicaWarnings({ record: existing.record, choices, live }),
     ...slowStopWarnings(steps.list, survey),
     ...volumeInUseWarnings(steps.list, survey),
@@ -233,8 +238,11 @@ function chosenSnapshotWarning(choice: SnapshotChoice, { usesNewest, existing, n
   };
 }
 
-export const safetySnapshotWarning = (app: string, label: string): Problem =>
-  createWarning('safety-snapshot', {
+/** The command has all volumes. With fewer, the app would get new rows with old uploads, for example. */
+export function safetySnapshotWarning(app: string, volumes: readonly string[], label: string): Problem {
+  const names = volumes.map((volume) => `${volume}@TIME@+${label}`);
+  return createWarning('safety-snapshot', {
     message: `The current data is saved as safety snapshots named VOLUME@TIME@+${label}. covey never restores them automatically.`,
-    fix: `To get that data back, run \`covey snapshot restore ${app} --snapshot NAME\`.`,
+    fix: `To get that data back, find the times with \`covey snapshot list ${app}\`, and run \`${restoreCommandOf(app, names)}\`.`,
   });
+}

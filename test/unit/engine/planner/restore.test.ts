@@ -111,7 +111,7 @@ describe('a restore', () => {
     expect(warningTexts(restore(planInput()).warnings)).toEqual([
       `Volume shop_db is restored from snapshot ${at(12)}, which is 12 min old.`,
       `Volume shop_files is restored from snapshot ${at(90, 'shop_files')}, which is 90 min old.`,
-      'The current data is saved as safety snapshots named VOLUME@TIME@+before-restore. covey never restores them automatically. To get that data back, run `covey snapshot restore shop_master.ddb14 --snapshot NAME`.',
+      'The current data is saved as safety snapshots named VOLUME@TIME@+before-restore. covey never restores them automatically. To get that data back, find the times with `covey snapshot list shop_master.ddb14`, and run `covey snapshot restore shop_master.ddb14 --snapshot shop_db@TIME@+before-restore --snapshot shop_files@TIME@+before-restore`.',
     ]);
   });
 
