@@ -14,21 +14,33 @@ const MAX_AGE_MS = 5 * MINUTE_MS;
 /** The other node may just have chosen a younger set for a comparison. */
 const MIN_AGE_MS = 2_000;
 
+/** The longest time that a listing of snapshots takes on a busy node. */
+const LISTING_MS = 30_000;
+
 const timeOf = (snapshot: SnapshotName | undefined): number => (snapshot?.at ?? 0) / 1000;
 
 /** The snapshots that a user or a plan may have chosen, with the `performance.now()` of their listing. */
 const listedAt = new Map<string, number>();
 
+/** The snapshots whose deletion has started. */
+const deleting = new Set<string>();
+
 /**
- * Leaves the latest of these snapshots to the purge, because someone who gets their names may use them.
- * That includes the last but one, because the set of the last may be incomplete.
+ * Leaves snapshots to the purge, because someone who gets their names may use them. The purge waits for
+ * operations. Returns the snapshots that are not being deleted already.
  * @param snapshots oldest first
+ * @param which `latest` includes the last but one, because the set of the last may be incomplete
  */
-export function retainListedSnapshots(snapshots: readonly SnapshotName[]): void {
+export function retainListedSnapshots<T extends SnapshotName>(
+  snapshots: readonly T[],
+  which: 'latest' | 'all' = 'latest',
+): T[] {
   const now = performance.now();
   for (const [name, at] of listedAt) if (now - at > 2 * MAX_AGE_MS) listedAt.delete(name);
-  for (const series of Map.groupBy(snapshots.filter(isReplicationSnapshot), ({ volume }) => volume).values())
-    for (const { name } of series.slice(-2)) listedAt.set(name, now);
+  const present = snapshots.filter(({ name }) => !deleting.has(name));
+  for (const series of Map.groupBy(present.filter(isReplicationSnapshot), ({ volume }) => volume).values())
+    for (const { name } of which === 'all' ? series : series.slice(-2)) listedAt.set(name, now);
+  return present;
 }
 
 /** Whether a node with these snapshots of its volume would delete this one as superseded. */
@@ -95,8 +107,14 @@ export async function removeSupersededSets(
     const isProtected = (name: string) =>
       listedAt.has(name) || pins.isPinned(name) || replicas.snapshots(volume).includes(name);
     await guard.purge(volume, async () => {
-      for (const name of selectSuperseded(series, every, isProtected))
-        if (!isProtected(name)) await store.removeSnapshot(name);
+      for (const name of selectSuperseded(series, every, isProtected)) {
+        if (isProtected(name)) continue;
+        deleting.add(name);
+        // A listing that has read the directory before the deletion may still be running.
+        await store
+          .removeSnapshot(name)
+          .finally(() => setTimeout(() => deleting.delete(name), LISTING_MS).unref());
+      }
     });
   }
 }

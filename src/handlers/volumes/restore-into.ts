@@ -69,7 +69,7 @@ async function planFromSource(
   const sourceRecord = records.readable.find(({ name }) => name === source)?.record;
   assertNotImporting(existing, 'replace the data of');
   if (sourceRecord) assertNotImporting({ name: source, record: sourceRecord }, 'copy the data of');
-  const query = { project: projectOf(source), volumes: sourceRecord?.volumes ?? [] };
+  const query = { project: projectOf(source), volumes: sourceRecord?.volumes ?? [], forOperation: true };
   const members = (await deps.members()).filter(({ state }) => state !== 'left');
   const { replies, failures } = await querySnapshotsOnNodes(deps, members, query, signal);
   const masterFailure = failures.find(({ node }) => node === master);

@@ -92,7 +92,9 @@ async function findSnapshots(
   const { existing, project, signal } = found;
   const { name, record } = existing;
   const volumes = snapshottedVolumes(record);
-  const reply = await deps.peer(record.master).Snapshots({ project, volumes }, { signal });
+  const reply = await deps
+    .peer(record.master)
+    .Snapshots({ project, volumes, forOperation: true }, { signal });
   const { snapshots: onMaster = [], unfinished = [] } = reply;
   const choose = (snapshots: string[]) => {
     try {

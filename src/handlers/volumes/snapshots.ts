@@ -25,6 +25,7 @@ interface SnapshotQuery {
   project: string;
   volumes: string[];
   withSpace?: boolean;
+  forOperation?: boolean;
 }
 
 type QueriedSnapshots = MasterSnapshots & Pick<NodeSnapshotsReply, 'space'>;
@@ -37,14 +38,14 @@ export function nodeSnapshotsHandler({
   store: Pick<VolumeStore, 'snapshots' | 'exists' | 'volumePath'>;
   engine: Pick<Engine, 'hasImage' | 'pulledAs'>;
 }): RpcHandlers['Peer']['Snapshots'] {
-  return async ({ project, volumes, images, origins, allVolumes, withSpace }, { signal }) => {
-    const all = (await store.snapshots()).filter(
+  return async ({ project, volumes, images, origins, allVolumes, withSpace, forOperation }, { signal }) => {
+    const listed = (await store.snapshots()).filter(
       ({ volume }) =>
         allVolumes || volumes.includes(volume) || (project !== '' && volume.startsWith(`${project}_`)),
     );
+    const all = retainListedSnapshots(listed, forOperation ? 'all' : 'latest');
     const names = (readonly: boolean) =>
       all.filter(({ subvolume }) => subvolume.readonly === readonly).map(({ name }) => name);
-    retainListedSnapshots(all);
     // The retained name is checked first, because the image may have another ID on this node.
     const hasImage = async (id: string) =>
       (await engine.hasImage(retainedImageName(project, id), { signal })) || engine.hasImage(id, { signal });

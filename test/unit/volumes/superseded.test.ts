@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
 import { assertSnapshotName, formatSnapshotName } from '../../../src/volumes/snapshot-name.ts';
-import { isSupersededBy, selectSuperseded } from '../../../src/volumes/superseded.ts';
+import {
+  isSupersededBy,
+  removeSupersededSets,
+  retainListedSnapshots,
+  selectSuperseded,
+} from '../../../src/volumes/superseded.ts';
 
 const START = Date.UTC(2026, 0, 1) * 1_000;
 const at = (second: number) => assertSnapshotName(formatSnapshotName('db', START + Math.round(second * 1e6)));
@@ -45,4 +50,31 @@ it('recognizes a snapshot of another node that this one would have deleted', () 
     false,
     false,
   ]);
+});
+
+it.each([
+  ['latest', [1000, 1008, 1009, 1019, 1020]],
+  ['all', [...range(10, 1).map((second) => 1100 + second), 1119, 1120]],
+] as const)('deletes none of the snapshots that a listing of %s has offered', async (which, expected) => {
+  const [first] = expected;
+  let series = range(10, 1).map((second) => ({ ...at(first + second), subvolume: { readonly: true } }));
+  retainListedSnapshots(series, which);
+  const all = [
+    ...series,
+    ...[19, 20].map((second) => ({ ...at(first + second), subvolume: { readonly: true } })),
+  ];
+  series = all;
+  const removeSnapshot = async (name: string) => {
+    series = series.filter((each) => each.name !== name);
+  };
+  const deps = {
+    store: { snapshots: async () => series, removeSnapshot },
+    pins: { isPinned: () => false },
+    replicas: { snapshots: () => [] },
+    guard: { purge: (_: string, work: () => Promise<void>) => work() },
+  };
+  await removeSupersededSets(deps, { volumes: ['db'], every: 30_000 });
+  expect(series.map(secondOf)).toEqual(expected);
+  // A listing that has read the directory before the deletion offers only the remaining ones.
+  expect(retainListedSnapshots(all, 'all').map(secondOf)).toEqual(expected);
 });

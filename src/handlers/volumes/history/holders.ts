@@ -31,7 +31,7 @@ export async function querySnapshotsElsewhere(
   const others = (await deps.members())
     .filter((member) => member.state !== 'left' && member.name !== record.master)
     .toSorted((a, b) => Number(b.name === record.slave) - Number(a.name === record.slave));
-  const query = { project: projectOf(name), volumes: [...volumes] };
+  const query = { project: projectOf(name), volumes: [...volumes], forOperation: true };
   const { replies, failures } = await querySnapshotsOnNodes(deps, others, query, signal);
   signal.throwIfAborted();
   const isShared = (snapshot: string) =>
