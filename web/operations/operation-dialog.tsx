@@ -33,7 +33,7 @@ const WRITES_CONSENT_FIELDS: Record<string, string> = {
   Up: 'discardWrites',
   Rollback: 'discardWrites',
   Rename: 'discardWrites',
-  ChangeSource: 'acceptDefaults',
+  ChangeSource: 'discardWrites',
 };
 
 /** How long the form must stay unchanged before the plan is requested. */

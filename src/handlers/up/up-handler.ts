@@ -71,10 +71,8 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
     streamMessages(async (emit) => {
       const request = await withDefaultBranch(deps, received, call.signal);
       const { app } = request;
-      // The CLI of 0.3.0 sends `--yes` only as `accept_defaults`.
-      const discardWrites = request.discardWrites || request.acceptDefaults;
       const baseRequest = {
-        ...commonRequestFields(call, { ...request, discardWrites, open: entrancesOpenedBy(request) }, emit),
+        ...commonRequestFields(call, { ...request, open: entrancesOpenedBy(request) }, emit),
         refusesDataRisks: request.refuseDataRisks,
       };
       const records = await loadRecords(deps.kv, call.signal);

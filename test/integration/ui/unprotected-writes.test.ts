@@ -58,7 +58,7 @@ const cases: [name: string, tab: string, open: (ui: Ui) => Promise<void>, expect
       await fill('Branch or tag', 'next');
       await click('Show the plan');
     },
-    { ChangeSource: { branch: 'next', acceptDefaults: true } },
+    { ChangeSource: { branch: 'next', discardWrites } },
   ],
 ];
 

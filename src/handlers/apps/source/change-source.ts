@@ -26,11 +26,7 @@ import { type RequestedSource, requestedSource } from './requested-source.ts';
 export function changeSourceHandler(deps: DeployDeps): StreamHandler<ChangeSourceRequest, Progress> {
   return (request, call) =>
     streamMessages(async (emit) => {
-      const baseRequest = commonRequestFields(
-        call,
-        { ...request, discardWrites: request.acceptDefaults },
-        emit,
-      );
+      const baseRequest = commonRequestFields(call, request, emit);
       // This is repeated under the lock. A request that fails here leaves no lock and no history.
       const records = await loadRecords(deps.kv, call.signal);
       const alongside = rivalNamesOf(await resolveChange(deps, request, records, baseRequest), records);

@@ -59,6 +59,8 @@ interface ClusterOptions {
   summary?: object;
   /** The keys of the release's replicated volumes. */
   volumes?: string[];
+  /** The paths that the running release has written outside of its volumes. */
+  written?: string[];
 }
 
 /** Returns three fake nodes with the given records, and the steps that ran on them. */
@@ -87,7 +89,8 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
         missing: network?.on.includes(step.node) ? [] : action.required,
       };
     if (action.kind === 'compare') return { restartsAll: 'the node is fake' };
-    if (action.kind === 'writes') return { files: {} };
+    if (action.kind === 'writes')
+      return { files: {}, ...(options.written && { writes: { paths: options.written, replaced: [] } }) };
     if (action.kind === 'image-volumes') return { ids: {}, origins: {}, volumes: [] };
     if (action.kind === 'build') throw new CoveyError('failed', 'The build failed.');
     if (action.kind !== 'inspect') return undefined;
@@ -188,6 +191,13 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
 }
 
 describe('Up', () => {
+  test('takes only discard_writes as the consent to leave unprotected writes behind', async () => {
+    const up = (consent: object) =>
+      createCluster({ shop }, { written: ['./orders'] }).up({ source: upload, planOnly: false, ...consent });
+    await expect(up({ acceptDefaults: true })).rejects.toMatchObject({ reason: 'unprotected-writes' });
+    await expect(up({ discardWrites: true })).rejects.not.toMatchObject({ reason: 'unprotected-writes' });
+  });
+
   test('plans a new app from an upload, with the base domain and a DNS warning', async () => {
     const cluster = createCluster({});
     cluster.kv.write(BASE_DOMAIN_KEY, 'apps.example.com');
