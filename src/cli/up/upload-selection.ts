@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { ProjectModel } from '../../app/compose/model.ts';
+import { definingFilesOf } from '../../app/definition/defining-files.ts';
 import { numericUserOf } from '../../app/settings/data/bind-mounts.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
@@ -19,6 +20,7 @@ export interface SelectedUploadPaths {
   /** The directories that fill new volumes. */
   data: string[];
   required: string[];
+  defining: string[];
   mounted: string[];
   writable: WritableMount[];
   /** The directories and the data files whose data is already in a replicated volume. */
@@ -88,10 +90,16 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
     .flatMap(directoryOf);
   const referenced = referencedPathsOf(config);
   const mounted = referenced.filter(({ kind }) => kind === 'mounted path');
+  const defining = unique(definingFilesOf(config));
   return {
+    defining,
     omitted: unique(stored.filter((path) => !data.includes(path))),
     data: unique(data),
-    required: unique([...referenced.map(({ path }) => path), ...settings.files].flatMap(inSource)),
+    required: unique([
+      ...referenced.flatMap(({ path }) => inSource(path)),
+      ...settings.files.flatMap(inSource),
+      ...defining,
+    ]),
     mounted: unique(mounted.flatMap(({ path }) => inSource(path))),
     writable: writableMountsOf(config).flatMap((mount) =>
       inSource(mount.path).map((path) => ({ ...mount, path })),

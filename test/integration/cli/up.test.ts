@@ -428,3 +428,23 @@ test('on a terminal, the summary breaks its lines between words', async () => {
   expect(stdout).toContain('differences from docker compose');
   expect(stdout.split('\r\n').filter((line) => line.length > 60)).toEqual([]);
 });
+
+const WITH_OVERRIDE = {
+  'compose.yaml': 'include: [parts/db.yaml]\nservices: { web: { image: shop, ports: ["8080:80"] } }\n',
+  'compose.override.yaml': 'services: { web: { ports: !reset [] } }\n',
+  'parts/db.yaml': 'services: { db: { extends: { file: base.yaml, service: base } } }\n',
+  'parts/base.yaml': 'services: { base: { image: db } }\n',
+  'parts/notes.txt': '',
+};
+
+test('uploads the files that define the project, even if git ignores them', async () => {
+  const dir = await createProject({ ...WITH_OVERRIDE, '.gitignore': 'compose.override.yaml\nparts\n' });
+  const { stdout, stderr } = await run(['up', dir, '--yes']);
+  expect(stdout, stderr).toMatch(/\(5 files, \d+ B\)/);
+});
+
+test.each(['compose.override.yaml', 'parts'])('refuses an upload if .coveyignore has %s', async (path) => {
+  const dir = await createProject({ ...WITH_OVERRIDE, '.coveyignore': `${path}\n` });
+  const { stderr, pushes } = await run(['up', dir, '--yes']);
+  expect([stderr, pushes]).toEqual([expect.stringContaining(`.coveyignore leaves out ${path}`), 0]);
+});

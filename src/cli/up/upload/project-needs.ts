@@ -22,6 +22,8 @@ export interface UploadPaths {
   data: readonly string[];
   /** Everything that the model refers to: files, build contexts, Dockerfiles and mount sources. */
   required: readonly string[];
+  /** The required files that define the project. The upload fails if `.coveyignore` leaves one out. */
+  defining?: readonly string[];
   /**
    * The sources of bind mounts. A required directory is treated as mounted anyway, unless it has a
    * Dockerfile.
@@ -52,6 +54,7 @@ export interface ProjectNeeds {
   data: readonly BytePath[];
   /** The required paths and the data directories. */
   named: readonly BytePath[];
+  defining: readonly BytePath[];
   mounted: readonly BytePath[];
   writable: readonly WritableMount[];
   builds: readonly Build[];
@@ -79,6 +82,7 @@ export async function resolveProjectNeeds(root: string, paths: UploadPaths): Pro
     writable: writable.flat(),
     omit: await resolve(paths.omit),
     data,
+    defining: await resolve(paths.defining),
     named: [...required, ...mounted, ...data],
     mounted: [...mounted, ...required.filter((path) => !isContext(path))],
     builds,

@@ -1,6 +1,7 @@
 import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
+import { CoveyError } from '../../../lib/errors.ts';
 import { type IgnoreRule, isIgnoredBy, type PathPattern, parseGitignore } from '../../../lib/ignore-rules.ts';
-import { type BytePath, childPath, isWithin, lastSegment, pathSegments } from './byte-path.ts';
+import { type BytePath, childPath, displayPath, isWithin, lastSegment, pathSegments } from './byte-path.ts';
 import type { LocalGitState } from './git-state.ts';
 import { buildSourcesOf, type ProjectNeeds } from './project-needs.ts';
 import { readSourceText } from './read-source.ts';
@@ -104,6 +105,8 @@ export async function createUploadSelector(
     }
     const isCoveyignored = isIgnoredBy(coveyignore, path, isDirectory);
     if (isCoveyignored) {
+      const defining = needs.defining.find((file) => isWithin(file, path));
+      if (defining !== undefined) throw ignoredDefinitionError(defining);
       if (leadsToNamed(path)) leftOut.coveyignored.push(path);
       return undefined;
     }
@@ -168,3 +171,12 @@ function needOfIgnored(
 /** Whether a source of a Dockerfile has a segment that matches this name, other than `*`. */
 const spellsOut = (source: PathPattern, name: BytePath): boolean =>
   source.some((matcher) => matcher !== '**' && matcher.test(name) && !matcher.test(''));
+
+const ignoredDefinitionError = (file: BytePath): CoveyError =>
+  new CoveyError(
+    'invalid',
+    `.coveyignore leaves out ${displayPath(file)}, which \`docker compose\` reads as a part of the project.`,
+    {
+      hint: 'Remove it from .coveyignore. To deploy without an override file, name the other files with `--file`.',
+    },
+  );

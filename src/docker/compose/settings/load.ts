@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { ProjectModel } from '../../../app/compose/model.ts';
+import { DEFINING_FILES_KEY } from '../../../app/definition/defining-files.ts';
 import { renameVariables } from '../../../app/definition/interpolation.ts';
 import { escapeText, mapModelStrings } from '../../../app/definition/model-text.ts';
 import { applySettings } from '../../../app/settings/apply.ts';
@@ -155,7 +156,8 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
       driver,
       mounts,
     };
-    return withFindings(applySettings(model, context), findings);
+    const files = source.isLocal && { [DEFINING_FILES_KEY]: [...scan.texts.keys(), ...scan.labelFiles] };
+    return { ...withFindings(applySettings(model, context), findings), ...files };
   }
 
   return { scan, envFiles, load };

@@ -61,6 +61,7 @@ export interface ProjectScan {
   values: ReadonlyMap<string, string>;
   /** The text of every compose file, including those of `include` and `extends`. */
   texts: Map<string, string>;
+  labelFiles: string[];
   /** The project's `.env` comes first. The files of a service are in their declared order. */
   envFiles: EnvFileUse[];
   uses: LocatedVariableUse[];
@@ -111,6 +112,7 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
     services: new Set(),
     values,
     texts: new Map(),
+    labelFiles: [],
     envFiles: [{ file: dotEnv, isRequired: false }],
     uses: [],
     references: [],
@@ -172,8 +174,10 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
       const file = written === '' ? undefined : await locate(written, scope, 'env_file');
       if (file !== undefined) scan.envFiles.push({ file, service: name, isRequired, isRaw });
     }
-    for (const written of textsOf(fields.get('label_file'), scope))
-      await locate(written, scope, 'label_file');
+    for (const written of textsOf(fields.get('label_file'), scope)) {
+      const file = await locate(written, scope, 'label_file');
+      if (file !== undefined) scan.labelFiles.push(file);
+    }
   }
 
   async function scanExtended(name: string, extended: YamlNode, scope: Scope, own: YamlNode): Promise<void> {
