@@ -372,13 +372,17 @@ function protectionMarker(
   return markers ? [directive(['vars', PROTECTED_SITES_VARIABLE, formatSiteMarkers(markers)])] : [];
 }
 
-/** Returns nothing if a log does not apply to exactly the site's hosts. A bare `log` has the empty name. */
+/**
+ * Lists the logs that get the site's writing requests, besides covey's. A bare `log` has the empty name. A
+ * log with `hostnames` gets those for all hosts of the site.
+ */
 function accessLoggersMarker(directives: readonly Directive[]): Directive[] {
-  const logs = directives.filter(({ name }) => name.text === 'log');
-  const isSelective = ({ block = [] }: Directive) =>
-    block.some(({ name }) => name.text === 'hostnames' || name.text === 'no_hostname');
-  if (logs.some(isSelective)) return [];
-  const names = logs.map((log) => encodeURIComponent(argTexts(log)[0] ?? ''));
+  const names = directives
+    .filter(
+      ({ name, block = [] }) =>
+        name.text === 'log' && !block.some((line) => line.name.text === 'no_hostname'),
+    )
+    .map((log) => encodeURIComponent(argTexts(log)[0] ?? ''));
   return [directive(['vars', ACCESS_LOGGERS_VARIABLE, names.join(' ')])];
 }
 

@@ -23,7 +23,7 @@ import {
   isProtectedSitesHandler,
   protectionMarkerRoutes,
 } from './protection.ts';
-import { isAccessLoggersHandler, withWriteLogging } from './write-log.ts';
+import { isAccessLoggersHandler, withUnhiddenWrites, withWriteLogging } from './write-log.ts';
 
 /** The directories that the routes for request holding use. */
 export interface HoldRoutePaths {
@@ -169,10 +169,9 @@ function withDiversionFirst(site: JsonObject): JsonObject {
   const first = {
     handle: [{ ...withWriteLogging(mark, handlers), ...handlers.find(isDurableHandler) }, DIVERT],
   };
-  return {
-    ...site,
-    routes: [...protectionMarkerRoutes(handlers), first, ...others.filter(({ handle }) => handle.length > 0)],
-  };
+  const own = others.filter(({ handle }) => handle.length > 0);
+  const logged = handlers.some(isAccessLoggersHandler) ? withUnhiddenWrites(own, mark) : own;
+  return { ...site, routes: [...protectionMarkerRoutes(handlers), first, ...logged] };
 }
 
 /** Whether the handler sets the variable that identifies a site's app. */

@@ -1,5 +1,5 @@
 // Caddy logs each finished writing request to a small file that the peer follows. No request waits for the peer.
-import { asObject, type JsonObject, stringsIn } from '../../lib/json.ts';
+import { asObject, type JsonObject, objectsIn, stringsIn } from '../../lib/json.ts';
 import { ACCESS_LOGGERS_VARIABLE, HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
 import type { ConditionalRoute } from './conditional-route.ts';
 
@@ -17,9 +17,11 @@ export const WRITE_LOG_ENTRY = new RegExp(`\\.${LOGGER}\\.([0-9a-f]+)"`, 'g');
 /** For a writing request, this Caddy variable has the name of the variable that selects the access logs. */
 const SELECTOR_VARIABLE = 'covey_log_selector';
 
+const LOGGER_NAMES_VARIABLE = 'access_logger_names';
+
 export const markWritesRoute: ConditionalRoute = {
   match: [{ not: [{ method: READING_METHODS }] }],
-  handle: [{ handler: 'vars', [SELECTOR_VARIABLE]: 'access_logger_names' }],
+  handle: [{ handler: 'vars', [SELECTOR_VARIABLE]: LOGGER_NAMES_VARIABLE }],
 };
 
 export const isAccessLoggersHandler = (handler: JsonObject): boolean =>
@@ -32,11 +34,36 @@ export const isAccessLoggersHandler = (handler: JsonObject): boolean =>
 export function withWriteLogging(marker: JsonObject, siteHandlers: readonly JsonObject[]): JsonObject {
   const own = siteHandlers.find(isAccessLoggersHandler)?.[ACCESS_LOGGERS_VARIABLE];
   if (own === undefined) return marker;
-  const loggers = [
-    ...String(own).split(' ').map(decodeURIComponent),
-    `${LOGGER}.${marker[HOLD_MARKER_VARIABLE]}`,
-  ];
-  return { ...marker, [`{http.vars.${SELECTOR_VARIABLE}}`]: loggers };
+  return { ...marker, ...writeLogVariable(marker, String(own).split(' ').map(decodeURIComponent)) };
+}
+
+const writeLogVariable = (marker: JsonObject, own: readonly string[]): JsonObject => ({
+  [`{http.vars.${SELECTOR_VARIABLE}}`]: [...own, `${LOGGER}.${marker[HOLD_MARKER_VARIABLE]}`],
+});
+
+/**
+ * Returns a site's routes in which `log_name` and `log_skip` do not hide a writing request from the write
+ * log. A skipped one then reaches only that log.
+ */
+export function withUnhiddenWrites(routes: JsonObject[], marker: JsonObject): JsonObject[] {
+  function repairOf(handler: JsonObject): JsonObject[] {
+    if (handler.handler !== 'vars') return [];
+    if (LOGGER_NAMES_VARIABLE in handler)
+      return [{ handler: 'vars', ...writeLogVariable(marker, stringsIn(handler[LOGGER_NAMES_VARIABLE])) }];
+    if (!('log_skip' in handler)) return [];
+    const unskip = { handler: 'vars', log_skip: false, ...writeLogVariable(marker, []) };
+    return [{ handler: 'subroute', routes: [{ match: markWritesRoute.match, handle: [unskip] }] }];
+  }
+  return routes.map((route) => ({
+    ...route,
+    ...(Array.isArray(route.handle) && {
+      handle: objectsIn(route.handle).flatMap((handler) =>
+        handler.handler === 'subroute'
+          ? { ...handler, routes: withUnhiddenWrites(objectsIn(handler.routes), marker) }
+          : [handler, ...repairOf(handler)],
+      ),
+    }),
+  }));
 }
 
 const OMITTED_FIELDS = [

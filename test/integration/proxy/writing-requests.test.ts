@@ -86,6 +86,12 @@ beforeAll(async () => {
     blog: [`reverse_proxy ${app}`, { settings: {} }],
     logged: [`log {\nformat console\n}\nreverse_proxy ${app}`, { settings: {} }],
     bare: [`log\nreverse_proxy ${app}`, { settings: {} }],
+    hosted: [`log own {\nhostnames hosted.test\n}\nreverse_proxy ${app}`, { settings: {} }],
+    named: [
+      `log own {\nno_hostname\n}\nhandle /a {\nlog_name own\n}\nreverse_proxy ${app}`,
+      { settings: {} },
+    ],
+    skipped: [`log_skip /a\nreverse_proxy ${app}`, { settings: {} }],
     shop: [`reverse_proxy ${app}`, durable({ paths: ['/un.subscribe'], except: ['/search'] })],
     bank: [`reverse_proxy ${app}`, durable({ strict: true })],
     php: [`reverse_proxy ${php} {\ntransport fastcgi\n}`, durable()],
@@ -126,6 +132,16 @@ it('reports the writes of apps with settings, and no read', async () => {
   await send('POST', 'bare.test/');
   await send('POST', 'blog.test/');
   await vi.waitFor(() => expect(written).toEqual(['logged', 'bare', 'blog'].map(holdId)), 10_000);
+});
+
+it("reports the writes that a site's own logs select or skip, and no read", async () => {
+  const urls = ['hosted.test/', 'named.test/', 'named.test/a', 'skipped.test/a'];
+  written.length = 0;
+  for (const method of ['GET', 'POST']) for (const url of urls) await send(method, url);
+  await vi.waitFor(
+    () => expect(written).toEqual(['hosted', 'named', 'named', 'skipped'].map(holdId)),
+    10_000,
+  );
 });
 
 describe('the response to a durable write', () => {
