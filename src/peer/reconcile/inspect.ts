@@ -23,7 +23,11 @@ import type { ReconcilePreconditions, ReconcileSituation } from './decide.ts';
 import { isOperationOnlyPreparing } from './restart.ts';
 import type { StandbyReleases } from './standby-releases.ts';
 
-export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
+const REPLICA_TIMEOUT_MS = 5_000;
+
+export interface ReconcileInspectDeps extends Pick<ClusterContext, 'node' | 'deployRoot' | 'peer'> {
+  /** Whether the records have been read from Consul since the peer started. */
+  isCurrent(): boolean;
   engine: Pick<Engine, 'containers'>;
   compose: Pick<Compose, 'config'>;
   store: Pick<VolumeStore, 'list' | 'provisional'>;
@@ -226,9 +230,36 @@ async function readPreconditions(
   if (needsConsul) {
     preconditions.master = await readCurrentMaster(deps, name, signal);
     if (preconditions.master !== deps.node) return preconditions;
-  }
+  } else if (!deps.isCurrent()) await assertNotOnReplica(deps, app, signal);
   preconditions.lost = await describeLostVolumes(deps, name, record, signal);
   return preconditions;
+}
+
+/**
+ * A cached record does not show that the replica has taken over while this node was off, so the replica
+ * has to confirm it. After `covey cluster recover`, its peer rejects this node.
+ * @throws CoveyError `unavailable` if it does not respond, or has containers of the app
+ */
+async function assertNotOnReplica(
+  { peer }: ReconcileInspectDeps,
+  { name, record: { slave, volumes, balanced } }: { name: string; record: AppRecord },
+  signal: AbortSignal,
+): Promise<void> {
+  if (!slave || volumes.length === 0) return;
+  const waiting = (reason: string) =>
+    new CoveyError(
+      'unavailable',
+      `Consul is unavailable, and the app may have failed over to ${slave}, which ${reason}.`,
+      {
+        hint: `Bring Consul or ${slave} back. If ${slave} is lost, run \`covey cluster recover\` on this node.`,
+      },
+    );
+  const { containers } = await peer(slave)
+    .Observe({}, { signal, deadline: REPLICA_TIMEOUT_MS })
+    .catch(() => Promise.reject(signal.reason ?? waiting('does not respond')));
+  // The services of such an app run on several nodes anyway.
+  if (!balanced && containers.some(({ app, state }) => app === name && state !== 'created'))
+    throw waiting('has its containers');
 }
 
 /**

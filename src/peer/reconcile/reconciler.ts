@@ -47,6 +47,7 @@ export function createReconciler(
     changes: watched.apps,
     cachedContainers: watched.containers.get,
     kv,
+    peer: engine.peer,
     lease: guards.lease.keeper,
     turns,
     outgoingMoves: guards.outgoingMoves,

@@ -94,3 +94,18 @@ describe('a booting node', () => {
     ]);
   });
 });
+
+describe('a master that boots without Consul', () => {
+  const replicated = { slave: 'n2', volumes: ['foo_db'] };
+  const STARTED = ['up /deploy/foo-id foo'];
+  it.each<[string, object, NodeState['elsewhere'], string[]]>([
+    ['starts an app whose replica responds', replicated, [{ app: 'bar', state: 'running' }], STARTED],
+    ['does not start an app whose replica does not respond', replicated, null, []],
+    ['does not start an app that its replica has started', replicated, [{ app: 'foo', state: 'exited' }], []],
+    ['starts an app without a replica', { volumes: ['foo_db'] }, null, STARTED],
+    ['starts an app without data', { slave: 'n2' }, null, STARTED],
+  ])('%s', async (_, fields, elsewhere, expected) => {
+    const node = { consulIsAway: true, present: ['foo_db'], elsewhere };
+    expect((await bootNode(view(app('foo', 'n1', fields)), node)).done).toEqual(expected);
+  });
+});

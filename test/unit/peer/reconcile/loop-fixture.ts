@@ -63,6 +63,8 @@ export interface NodeState {
   containers?: Container[];
   locked?: string[];
   consulIsAway?: boolean;
+  /** The containers that other nodes report, or null if they do not respond. */
+  elsewhere?: { app: string; state: string }[] | null;
   failing?: string[];
   /** The view that the node stored when it last ran. */
   remembered?: ClusterView;
@@ -122,6 +124,7 @@ export async function bootNode(stored: ClusterView, node: NodeState) {
     containers = [],
     locked = [],
     consulIsAway,
+    elsewhere = [],
     failing = [],
     remembered,
     journals = {},
@@ -164,6 +167,12 @@ export async function bootNode(stored: ClusterView, node: NodeState) {
         return locked.includes(key) ? { node: 'n2' } : undefined;
       },
     },
+    peer: () => ({
+      Observe: async () => {
+        if (elsewhere === null) throw new CoveyError('unavailable', 'no route');
+        return { containers: elsewhere };
+      },
+    }),
     remembered,
     view: () => stored,
     isCurrent: () => false,
