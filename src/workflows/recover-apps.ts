@@ -114,7 +114,7 @@ export function withRespondingMasters(
     const { master } = each.app;
     if (each.obstacle || !responding.includes(master)) return each;
     const message = `A machine still responds at the address of ${master}, so the app may be running there.`;
-    const hint = `Make sure that ${master} is off, then run \`covey cluster recover --failover\` again.`;
+    const hint = `Make sure that ${master} is off, then run \`covey cluster recover --failover\` again. If another machine has its address now, run \`covey failover now ${each.app.name}\`.`;
     return { ...each, obstacle: new CoveyError('refused', message, { hint }) };
   });
 }

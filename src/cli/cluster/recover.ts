@@ -89,7 +89,12 @@ async function resumeFailovers(options: RecoverOptions, session: CliSession): Pr
       `The confirmed nodes differ from the lost ones, which are: ${lost.join(', ')}.`,
       { hint: 'Nothing was changed. Run `covey cluster recover` again and name exactly these nodes.' },
     );
-  await failOver(stranded, isLost, session);
+  const { responding } = await connection.call(
+    clusterMethods.RecoverCluster,
+    { probeOnly: true },
+    { signal },
+  );
+  await failOver(withRespondingMasters(stranded, responding), isLost, session);
   return true;
 }
 

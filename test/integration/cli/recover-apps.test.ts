@@ -28,7 +28,8 @@ async function startSurvivor(overrides: Record<string, App>) {
     onRecovered: () => {},
   };
   const served = await startFakePeer({
-    RecoverCluster: async ({ planOnly }) => {
+    RecoverCluster: async ({ planOnly, probeOnly }) => {
+      if (probeOnly) return { responding: state.responding };
       if (state.isRecovered)
         throw new CoveyError('refused', 'It is complete.', { reason: 'consul-has-leader' });
       state.isRecovered = !planOnly;
@@ -158,6 +159,9 @@ it('no app fails over from a machine that still responds', async () => {
   const { stdout, exitCode } = await recover(...CONFIRMED);
   expect(stdout).toContain('shop: Stays down. A machine still responds at the address of a');
   expect([exitCode, state.started]).toEqual([1, []]);
+  expect([(await recover(...CONFIRMED)).exitCode, state.started]).toEqual([1, []]);
+  state.responding = [];
+  expect([(await recover(...CONFIRMED)).exitCode, state.started]).toEqual([0, ['shop']]);
 });
 
 it('no app fails over from a node that is down but still a member of a working cluster', async () => {

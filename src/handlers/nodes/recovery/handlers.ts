@@ -4,7 +4,7 @@ import { snapshottedVolumes } from '../../../app/definition/schedules.ts';
 import { APP_PREFIX } from '../../../app/keys.ts';
 import { automaticFailoverOf, protectionGoalOf } from '../../../app/protection-goal.ts';
 import { isAppStopped } from '../../../app/stopped.ts';
-import type { ClusterView, RecordedApp, ViewedApp } from '../../../cluster/view.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn, type ViewedApp } from '../../../cluster/view.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { ConsulClient } from '../../../consul/client.ts';
 import { createKv } from '../../../consul/kv.ts';
@@ -46,19 +46,32 @@ interface RecoveryHandlerDeps {
 /** Forms a cluster from the nodes that are running, after a majority of the voters was lost. */
 export function recoverClusterHandler(deps: RecoveryHandlerDeps): RpcHandlers['Cluster']['RecoverCluster'] {
   const { config, consul, recovery, logger } = deps;
-  return async ({ planOnly, lost: confirmed }, { signal, caller }) => {
+  async function respondingAmong(nodes: readonly { name: string; address: string }[]): Promise<string[]> {
+    const responds = await Promise.all(
+      nodes.map(({ address }) => isMachineReachable(address, config.listen.port)),
+    );
+    return nodes.filter((_, index) => responds[index]).map(({ name }) => name);
+  }
+  return async ({ planOnly, probeOnly, lost: confirmed }, { signal, caller }) => {
+    if (probeOnly) {
+      // A lost node is no longer a member, so only the records have its address.
+      const masters = new Map(
+        recordedAppsIn(deps.view() ?? { apps: [] }).map(({ record }) => [record.master, record.ip]),
+      );
+      return {
+        responding: await respondingAmong(Array.from(masters, ([name, address]) => ({ name, address }))),
+      };
+    }
     await recovery.agent.finishChange();
     if (await hasLeader(consul, signal)) throw hasLeaderError(config.node, recovery.agent.recovery());
     const { survivors, lost } = await surveyNodes(recovery, signal);
     const voters = chooseRecoveryVoters(config.node, survivors);
     const names = survivors.map(({ name }) => name);
-    const responds = await Promise.all(
-      lost.map(({ address }) => isMachineReachable(address, config.listen.port)),
-    );
+    const responding = await respondingAmong(lost);
     const describe = () => ({
       survivors: names,
       lost: lost.map(({ name }) => name),
-      responding: lost.filter((_, index) => responds[index]).map(({ name }) => name),
+      responding,
       apps: (deps.view()?.apps ?? []).map((app) => describeRecoveredApp(app, names)),
     });
     if (planOnly) return describe();
