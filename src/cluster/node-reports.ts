@@ -54,3 +54,7 @@ const callersByNode = memoizeByObject((nodes: readonly NodeStatus[]) => {
 /** Returns the other reachable nodes whose peers can reach the peer of `node`. */
 export const nodesReaching = (nodes: readonly NodeStatus[], node: string): readonly string[] =>
   callersByNode(nodes).get(node) ?? [];
+
+/** Whether the node has reported that its newest snapshot of a volume is damaged. */
+export const isReplicaDamaged = (nodes: readonly NodeStatus[], node: string, volume: string): boolean =>
+  volumeOn(nodeReportOf(nodes, node), volume)?.isDamaged === true;

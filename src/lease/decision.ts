@@ -56,7 +56,7 @@ export interface FailoverSituation {
    * has stopped writing. It is null if there is no replica, and `unknown` if it could only be derived
    * from a wrong clock.
    */
-  volumes: readonly { volume: string; age: number | null | 'unknown' }[];
+  volumes: readonly { volume: string; age: number | null | 'unknown'; isDamaged?: boolean }[];
 }
 
 export const UNPROMISED_REPLICA =
@@ -147,10 +147,11 @@ const reasonOf = (decision: FailoverDecision) => (decision.verdict === 'refuse' 
 const isAbandoned = ({ silentFor }: { silentFor: number }) =>
   silentFor > LEASE_OVERDUE_AFTER_MS + LEASE_UNGUARDED_AFTER_MS;
 
-/** Returns one message for each replica that is missing or too old. */
+/** Returns one message for each replica that is missing, damaged or too old. */
 function replicaProblems({ volumes, maxAge }: Pick<FailoverSituation, 'volumes' | 'maxAge'>): string[] {
-  return volumes.flatMap(({ volume, age }) => {
+  return volumes.flatMap(({ volume, age, isDamaged }) => {
     if (age === null) return [`volume ${volume} has no replica`];
+    if (isDamaged) return [`the replica of volume ${volume} is damaged`];
     if (age === 'unknown')
       return [
         `the age of the replica of volume ${volume} is unknown: a clock was wrong, ` +

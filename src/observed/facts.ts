@@ -82,6 +82,7 @@ const volumeFact = z.object({
   snapshots: z.number(),
   newest: z.string(),
   newestAt: z.number(),
+  isDamaged: z.boolean().optional(),
   diverged: z.array(z.string()).transform((names) => names.slice(0, MAX_SNAPSHOT_NAMES)),
   /** The safety snapshots from a removal or an undo. Older peers omit this. */
   kept: z

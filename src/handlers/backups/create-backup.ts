@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { volumesBackedUp } from '../../app/definition/backup.ts';
 import { projectOf } from '../../app/identity.ts';
+import type { NamedRecord } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
+import { isReplicaDamaged } from '../../cluster/node-reports.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
@@ -12,7 +14,7 @@ import { type EmitProgress, streamMessages } from '../../engine/operations/progr
 import { commonRequestFields, type OperationRequest } from '../../engine/operations/request.ts';
 import { planSnapshot } from '../../engine/planner/snapshot.ts';
 import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, ignoreCode } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { tolerateStalls } from '../../lib/stalls.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
@@ -89,7 +91,14 @@ async function createSnapshots(
   const volumes = volumesBackedUp(existing.record);
   const live = liveMemberNames(await deps.members());
   assertMasterAlive(existing, live);
-  const usableSlave = slave !== null && live.includes(slave) && !deps.insecure ? slave : undefined;
+  const liveSlave = slave !== null && live.includes(slave) && !deps.insecure ? slave : undefined;
+  const warnOfMaster = (node: string, reason: string) => {
+    const message = joinSentences([`${master} uploads the backup, because ${node} ${reason}`]);
+    options.emit(warningProgress(app, createWarning('backup-sent-by-master', { node, message })));
+  };
+  const obstacle = liveSlave && (await findUploadObstacle(deps, existing, liveSlave, options.signal));
+  if (liveSlave && obstacle) warnOfMaster(liveSlave, obstacle);
+  const usableSlave = obstacle ? undefined : liveSlave;
   if (volumes.length === 0)
     return { node: usableSlave ?? master, at: Date.now(), outcome: { app, deployId } };
   if (usableSlave !== undefined) {
@@ -98,12 +107,7 @@ async function createSnapshots(
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code === 'locked' || options.signal.aborted) throw thrown;
-      const text = joinSentences([
-        `${master} uploads the backup, because ${usableSlave} did not receive the snapshots: ${message}`,
-      ]);
-      options.emit(
-        warningProgress(app, createWarning('backup-sent-by-master', { node: usableSlave, message: text })),
-      );
+      warnOfMaster(usableSlave, `did not receive the snapshots: ${message}`);
     }
   }
   return runSnapshot(deps, app, { ...options, requestId: randomUUID(), node: master });
@@ -145,11 +149,55 @@ async function pulledImages(
   signal: AbortSignal,
 ): Promise<Record<string, string>> {
   const { record } = findApp(await loadRecords(deps.kv, signal), app);
-  const releases = await loadReleasesOrEmpty(deps.kv, app, { signal, warn: () => undefined });
-  const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
-  if (images === undefined) return {};
-  const query = { project: projectOf(app), volumes: [], images: releaseImageIds(images), origins: true };
+  const images = await runningImageIds(deps, { name: app, record }, signal);
+  if (images.length === 0) return {};
+  const query = { project: projectOf(app), volumes: [], images, origins: true };
   return (await deps.peer(record.master).Snapshots(query, { signal })).pulled ?? {};
+}
+
+async function runningImageIds(
+  { kv }: BackupDeps,
+  { name, record }: NamedRecord,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const releases = await loadReleasesOrEmpty(kv, name, { signal, warn: () => undefined });
+  const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
+  return images ? releaseImageIds(images) : [];
+}
+
+/** Returns why a backup from the replica would be damaged or incomplete, as a clause about that node. */
+async function findUploadObstacle(
+  deps: BackupDeps,
+  app: NamedRecord,
+  node: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const damaged = volumesBackedUp(app.record).find((volume) =>
+    isReplicaDamaged(deps.memory.nodes(), node, volume),
+  );
+  if (damaged !== undefined) return `has a damaged copy of volume ${damaged}`;
+  return (await lacksImagesOfMaster(deps, app, node, signal))
+    ? 'does not have all images of the app'
+    : undefined;
+}
+
+/** The replica gets the images after a deploy's commit, or later in the background. */
+async function lacksImagesOfMaster(
+  deps: BackupDeps,
+  app: NamedRecord,
+  node: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const imagesOn = async (holder: string, images: string[]) => {
+    const query = { project: projectOf(app.name), volumes: [], images };
+    return (await deps.peer(holder).Snapshots(query, { signal })).images ?? [];
+  };
+  const ids = await runningImageIds(deps, app, signal);
+  if (ids.length === 0) return false;
+  // If the node does not respond, sending the snapshots to it fails too, with a better message.
+  const present = await imagesOn(node, ids).catch(ignoreCode('unavailable'));
+  const missing = ids.filter((id) => present && !present.includes(id));
+  return missing.length > 0 && (await imagesOn(app.record.master, missing)).length > 0;
 }
 
 /**

@@ -72,6 +72,13 @@ export async function compareReplicas(
   const all: ReplicaComparison[] = [];
   for (const volume of app.record.volumes) all.push(await compareVolume(deps, app, volume, options));
   const result = RESULTS.find((each) => all.some((one) => one.result === each)) ?? 'empty';
+  if (all.length > 0 && all.every((one) => one.result !== 'skipped'))
+    await updateFailoverTest(
+      deps.kv,
+      app,
+      (state) => ({ ...state, compared_at: Date.now() }),
+      options.signal,
+    );
   const details = all.filter((one) => one.result === result).map(({ detail }) => detail);
   return { result, detail: [...new Set(details)].join('; ') };
 }

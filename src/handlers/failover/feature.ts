@@ -17,6 +17,7 @@ import type { Core, Feature } from '../feature.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
+import { replicaComparisonJobs } from './comparison-schedule.ts';
 import { releaseStoppedApps } from './docker-stop.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
 import { handoverProblemSource, isStoreFull } from './handover-readiness.ts';
@@ -143,6 +144,7 @@ export function failoverFeature(
     },
     jobs: () => [
       { ...failoverTestJobs({ node: engine.node, states: tests.get, test }), changes: tests.changes },
+      { ...replicaComparisonJobs({ ...comparing, states: tests.get }), changes: tests.changes },
       { ...replicaRepairJobs({ ...comparing, states: tests.get }), changes: tests.changes },
       rebuilds,
       failoverSuspensionJobs(engine, presence, countVoters),

@@ -14,6 +14,7 @@ import { reportedRoundsOf } from '../../cluster/durable-promise.ts';
 import { ifAvailable, type Memory } from '../../cluster/memory.ts';
 import {
   currentReportOf,
+  isReplicaDamaged,
   memberStateOf,
   nodeReportOf,
   nodesReaching,
@@ -82,6 +83,7 @@ export function failoverSituationOf(
     volumes: replicas.map(({ volume, age }) => ({
       volume,
       age: typeof age === 'number' ? Math.max(0, age - (lease?.silentFor ?? 0)) : age,
+      ...(isReplicaDamaged(memory.nodes(), slave, volume) && { isDamaged: true }),
     })),
   };
 }

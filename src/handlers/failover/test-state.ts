@@ -40,6 +40,8 @@ const stateSchema = z.looseObject({
       comparison: replicaComparisonSchema.optional(),
     })
     .optional(),
+  /** When the replica was last compared completely with the master. */
+  compared_at: z.number().optional(),
   /** The damage that neither a repair nor a later test has cleared. */
   damage: z.array(damageSchema).optional(),
 });

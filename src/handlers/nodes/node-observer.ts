@@ -73,6 +73,7 @@ export function createNodeObserver(deps: {
   pins: Pick<SnapshotPins, 'common'>;
   checkClock: Parameters<typeof volumeInventory>[0]['checkClock'];
   roundFactsOf?: Parameters<typeof volumeInventory>[0]['roundFactsOf'];
+  isDamaged?: Parameters<typeof volumeInventory>[0]['isDamaged'];
   onVolumes: () => void;
   /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
@@ -161,6 +162,7 @@ export function createNodeObserver(deps: {
       pins,
       checkClock,
       roundFactsOf: deps.roundFactsOf,
+      isDamaged: deps.isDamaged,
       ...lastScan,
       outsideStore,
       now: Date.now(),

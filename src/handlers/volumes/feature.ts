@@ -54,6 +54,7 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
     replicas: ReplicationStates;
     checkClock: VolumesFeature['checkClock'];
     roundFactsOf: MasterRounds['factsOf'];
+    isDamaged(snapshot: VolumeSnapshot): boolean;
   };
   purger: Pick<Purger, 'sweep'>;
   sendLastState: SendLastState;
@@ -134,6 +135,7 @@ export async function volumesFeature({
       replicas,
       pins,
       roundFactsOf: rounds.factsOf,
+      isDamaged: transfers.damage.isDamaged,
       // It is not worth a report that the other nodes have not sent their time yet.
       checkClock: (volume, snapshots) =>
         checkClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),

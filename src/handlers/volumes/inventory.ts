@@ -31,6 +31,7 @@ export function volumeInventory(input: {
    */
   checkClock: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
   roundFactsOf?: ((app: string) => RoundFacts) | undefined;
+  isDamaged?: ((snapshot: VolumeSnapshot) => boolean) | undefined;
   /** Unix milliseconds. */
   now: number;
   subvolumes: Awaited<ReturnType<VolumeStore['subvolumes']>>;
@@ -58,6 +59,7 @@ export function volumeInventory(input: {
       snapshots: snapshots.length,
       newest: newest?.name ?? '',
       newestAt: Math.floor((newest?.at ?? 0) / 1000),
+      ...(newest && input.isDamaged?.(newest) && { isDamaged: true }),
       kept: kept.map(({ name }) => name),
       ...(restored.length > 0 && { restored: restored.map(({ name }) => name) }),
     };

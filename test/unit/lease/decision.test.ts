@@ -149,6 +149,11 @@ describe('the slave leaves the decision to an operator', () => {
     ],
     ['if a volume has no replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [
+      'if a replica is damaged',
+      { volumes: [{ volume: 'db', age: 0, isDamaged: true }] },
+      'the replica of volume db is damaged',
+    ],
+    [
       'if a replica is too old',
       {
         volumes: [

@@ -1,8 +1,10 @@
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { parseBackupState } from '../../../../src/handlers/backups/backup-state.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
 import { disk, useDisk } from '../../../support/disk-fixture.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { APP, createBackupCluster, MEMORY, VOLUME } from './backup-cluster.ts';
 
 useDisk();
@@ -48,6 +50,33 @@ describe('a backup', () => {
     await cluster.set();
     cluster.of('n2').isOff = true;
     await cluster.backup();
+    expect(cluster.sent).toEqual(['n1']);
+  });
+
+  it('is uploaded by the master if the slave lacks one of its images', async () => {
+    const { kv, of, record, set, backup, sent } = cluster;
+    const images = { node: 'n1', ids: { 'shop-web': 'sha256:a' } };
+    kv.write(
+      `${RELEASES_PREFIX}${APP}`,
+      JSON.stringify({ releases: [{ record: record(), images, ended: null }] }),
+    );
+    for (const node of ['n1', 'n2'])
+      Object.assign(of(node).engine, {
+        hasImage: async () => node === 'n1',
+        pulledAs: async () => undefined,
+        image: async () => undefined,
+      });
+    await set();
+    expect(JSON.stringify(await backup())).toContain('n2 does not have all images');
+    expect(sent).toEqual(['n1']);
+  });
+
+  it('is uploaded by the master if the replica is damaged', async () => {
+    cluster.deps.memory = fakeMemory({
+      nodes: [{ name: 'n2', volumes: [{ volume: VOLUME, isDamaged: true }] }],
+    });
+    await cluster.set();
+    expect(JSON.stringify(await cluster.backup())).toContain(`n2 has a damaged copy of volume ${VOLUME}`);
     expect(cluster.sent).toEqual(['n1']);
   });
 

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { FAILOVER_TEST_PREFIX } from '../../../../src/app/keys.ts';
 import { compareReplicas } from '../../../../src/handlers/failover/compare-replica.ts';
+import { replicaComparisonJobs } from '../../../../src/handlers/failover/comparison-schedule.ts';
 import { damageProblems, replicaRepairJobs } from '../../../../src/handlers/failover/repair-replica.ts';
 import { parseFailoverTests } from '../../../../src/handlers/failover/test-state.ts';
 import {
@@ -11,6 +12,7 @@ import {
   replicaCheckHandlers,
 } from '../../../../src/handlers/volumes/replica-checks.ts';
 import { runCommand } from '../../../../src/lib/command.ts';
+import { DAY_MS, HOUR_MS } from '../../../../src/lib/durations.ts';
 import { setSubvolumeReadonly, syncFilesystem } from '../../../../src/volumes/btrfs.ts';
 import type { VolumeStore } from '../../../../src/volumes/store.ts';
 import { openDamagedSnapshots } from '../../../../src/volumes/transfer/damage.ts';
@@ -78,6 +80,10 @@ async function setUp({ usesSets } = { usesSets: true }) {
     beforeDigest,
     readStates,
     repairJobs,
+    async comparisonJob() {
+      const states = await readStates();
+      return (await replicaComparisonJobs({ ...deps, states: () => states }).jobs(view))[0];
+    },
     compare: () => compareReplicas(deps, app, { signal, report: () => undefined }),
     repair: async () => (await repairJobs())[0]?.run(signal),
     problems: async () => damageProblems(await readStates(), [app]),
@@ -124,6 +130,16 @@ it('repairs a changed replica, which stays in use and up to date until the copy 
   expect(await tablesOf(all)).toEqual(['changed', 'changed', 'changed', table, table]);
   expect(await tablesOf(restarted.parentsToAccept(all, true))).toEqual([table, table]);
   expect(await tablesOf(restarted.parentsToOffer(all))).toEqual([table, table]);
+});
+
+it('finds a changed replica without a command, and then waits a week', async () => {
+  const { changeReplica, comparisonJob, problems } = await setUp();
+  await changeReplica();
+  const job = await comparisonJob();
+  expect(job?.due).toBeLessThanOrEqual(Date.now() + HOUR_MS);
+  expect(await job?.run(signal)).toBe('done');
+  expect(await problems()).toMatchObject([{ reason: 'replica-damaged', volume: 'db' }]);
+  expect((await comparisonJob())?.due).toBeGreaterThan(Date.now() + 6 * DAY_MS);
 });
 
 it('repairs the replica of an idle volume without sets, which was made writable and changed', async () => {
