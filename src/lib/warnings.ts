@@ -135,6 +135,7 @@ export const WARNING_REASONS = {
     'domain-kept',
     'linked-app',
     'link-unusable',
+    'link-target-missing',
     'link-interrupted',
     'protection-bypassed',
     'protection-without-tls',

@@ -5,6 +5,7 @@ import type { Backup__Output as Backup } from '../../generated/covey/v1/Backup.t
 import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { readProgressWarning } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { EXIT_PROBLEMS } from '../exit.ts';
 import { assertCanConfirm, type ConfirmationOptions, runOperationOnPeer, shouldProceed } from '../operate.ts';
@@ -74,8 +75,9 @@ export async function restoreAllApps(command: Command, options: Options): Promis
       );
     if (restores.length === 0 || !(await shouldProceed(options, 'Restore these apps?', session))) return;
     const failed: { app: string; code: string; message: string }[] = [];
-    for (const { app, node } of restores) {
-      const request = { app, at, master: node, wait, fromBackup: true, requestId: randomUUID() };
+    const requests = restores.map(({ app, node }) => ({ app, at, master: node, wait, fromBackup: true }));
+    for (const { app, ...fields } of await withLinkTargetsFirst(requests, session)) {
+      const request = { app, ...fields, requestId: randomUUID() };
       const failure = await restoreApp(request, session);
       if (failure) failed.push({ app, ...failure });
     }
@@ -83,6 +85,33 @@ export async function restoreAllApps(command: Command, options: Options): Promis
     if (json) printJson({ failed });
     else print(`\nRestored ${restores.length - failed.length} of ${restores.length} apps.`);
   });
+}
+
+/** Orders the restores so that each app follows the targets of its links, which its plan names. */
+async function withLinkTargetsFirst<Request extends { app: string }>(
+  requests: readonly Request[],
+  { connection, signal }: CliSession,
+): Promise<Request[]> {
+  async function missingTargetsOf(request: Request): Promise<string[]> {
+    const stream = connection.stream(clusterMethods.Restore, { ...request, planOnly: true }, { signal });
+    // The restore itself reports why it cannot be planned.
+    const messages = await Array.fromAsync(stream).catch(() => []);
+    signal.throwIfAborted();
+    return messages
+      .flatMap((progress) => readProgressWarning(progress) ?? [])
+      .flatMap(({ reason, subject = '' }) => (reason === 'link-target-missing' ? subject : []));
+  }
+  if (requests.length < 2) return [...requests];
+  const [visited, ordered] = [new Set<Request>(), [] as Request[]];
+  async function visit(request: Request): Promise<void> {
+    if (visited.has(request)) return;
+    visited.add(request);
+    const targets = await missingTargetsOf(request);
+    for (const target of requests.filter(({ app }) => targets.includes(app))) await visit(target);
+    ordered.push(request);
+  }
+  for (const request of requests) await visit(request);
+  return ordered;
 }
 
 async function restoreApp(

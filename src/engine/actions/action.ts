@@ -15,6 +15,8 @@ export interface ActionOptions {
 
 /** Specifies a hold. Requests are held on `node` instead of being served on `from`. */
 export interface HoldRequest extends Pick<Hold, 'node' | 'from' | 'longer' | 'next'> {
+  /** `next` has links that no record has, so their targets' nodes must apply the hold too. */
+  hasNewLinks?: boolean | undefined;
   /** Also extend the hold by the time that the app usually needs to start. */
   isAdaptive?: boolean | undefined;
   /** The app serves no requests. The hold only lets its containers reach the sites in `next`. */

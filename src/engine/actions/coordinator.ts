@@ -19,10 +19,19 @@ export const holdStep = defineCoordinatorStep({
     next: z.string().optional(),
     /** See `HoldRequest.isDown`. */
     isDown: z.boolean().optional(),
+    /** See `HoldRequest.hasNewLinks`. */
+    hasNewLinks: z.boolean().optional(),
   }),
-  run: async ({ hold, measureBaseline }, { to: node, longer, running, next, isDown }, { step, signal }) => {
+  run: async (
+    { hold, measureBaseline },
+    { to: node, longer, running, next, isDown, hasNewLinks },
+    { step, signal },
+  ) => {
     const result = running && (await measureBaseline(step.node, running, signal));
-    await hold({ node, from: step.node, longer, next, isDown, isAdaptive: running !== undefined }, signal);
+    await hold(
+      { node, from: step.node, longer, next, isDown, hasNewLinks, isAdaptive: running !== undefined },
+      signal,
+    );
     return result;
   },
   undo: ({ releaseHold }, _action, signal) => releaseHold(signal),

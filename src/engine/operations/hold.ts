@@ -140,14 +140,24 @@ export function createRequestHold(
 
   return {
     begin: async (request, generation, signal) => {
-      const { node, from, longer: stopSeconds = 0, next, isAdaptive, isDown, changesMaster } = request;
+      const {
+        node,
+        from,
+        longer: stopSeconds = 0,
+        next,
+        isAdaptive,
+        isDown,
+        changesMaster,
+        hasNewLinks,
+      } = request;
       if (isDown) {
         active = { node, from, next };
         // A node rejects forwarded requests until it has applied the hold.
         if (changesMaster)
           await findUnconfirmed(await write(active, 'preparing', signal), [node], [], signal);
         // Most apps start without their sites, so a node that does not confirm them is no error.
-        await findUnconfirmed(await write(active, 'held', signal), [node], [], signal);
+        const nodes = hasNewLinks ? liveMemberNames(await deps.members()) : [node];
+        await findUnconfirmed(await write(active, 'held', signal), nodes, [], signal);
         return;
       }
       const startupSeconds = isAdaptive ? await loadStartupSeconds(stopSeconds, signal) : 0;

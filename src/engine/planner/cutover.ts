@@ -71,13 +71,17 @@ export function addStartupHold(
     inMaintenance,
   }: Pick<DeployBase, 'existing' | 'record' | 'survey' | 'inMaintenance'>,
 ): void {
-  if (existing?.record.balanced || !survey.holds || inMaintenance || !mayCallOwnSites(record)) return;
+  // The other nodes learn the links of a new app from its hold, as they learn its sites.
+  const hasNewLinks = !existing && Boolean(record.links?.length) && !record.balanced && !isAppStopped(record);
+  if (existing?.record.balanced || !survey.holds || inMaintenance) return;
+  if (!mayCallOwnSites(record) && !hasNewLinks) return;
   const { master } = record;
   steps.add(master, 'hold new requests', {
     kind: 'hold',
     to: master,
     next: JSON.stringify(record),
     isDown: true,
+    ...(hasNewLinks && { hasNewLinks }),
   });
 }
 

@@ -23,7 +23,7 @@ import { missingAddressListWarnings, restoredAccess } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
-import { describeRestoredApp, originFieldsOf } from './restored-app.ts';
+import { describeRestoredApp, originFieldsOf, restoredLinksOf } from './restored-app.ts';
 
 type MissingAppRequest = Pick<
   RestoreRequest__Output,
@@ -95,7 +95,12 @@ export async function createAppFromBackup(
             records,
             defaultHost,
           });
-          warn([...warnings, ...(await missingAddressListWarnings(deps.kv, record, operation.signal))]);
+          const linked = restoredLinksOf({ app, backup, record, records });
+          warn([
+            ...warnings,
+            ...linked.warnings,
+            ...(await missingAddressListWarnings(deps.kv, record, operation.signal)),
+          ]);
           const original =
             records.readable.find(({ name }) => name === backup.app)?.record ??
             (await loadDestroyedRecord(deps, backup.app, record, operation.signal));
@@ -103,6 +108,7 @@ export async function createAppFromBackup(
             ...described,
             ...restoredAccess(record, original, hasOtherName),
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
+            links: linked.links,
             goal: record.protection_goal,
             images: backupImages,
             // A copy is made in order to run, whatever the state of the original was.

@@ -14,12 +14,14 @@ import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
 import { domainAddress } from '../../app/settings/domain.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
+import { findLinkTarget } from '../../cluster/links.ts';
 import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
 import { withSeparateStorage } from '../../engine/claims/shared-storage.ts';
 import { redactUrl } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { PUBLIC_PORTS } from '../../lib/node-ports.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { type AppBackup, savedNameOf } from './backup.ts';
 
@@ -84,12 +86,30 @@ export function originFieldsOf(
   return {
     continues: periodsUntil(record, backup.at),
     ...(record.update_overrides && { update_overrides: record.update_overrides }),
-    // A link of 0.5.0 would otherwise be bound to whichever app has its target's name now.
-    ...(record.links && { links: record.links.map((link) => ({ ...link, origin: link.origin ?? null })) }),
     ...(names.length > 0 && { former_names: names }),
     ...(sources && { former_sources: sources }),
     ...(original && { restored_from: original }),
   };
+}
+
+/** Returns the links of a restored app, with a warning for each missing target. A copy has no links. */
+export function restoredLinksOf({ app, backup, record, records }: Omit<RestoredAppInput, 'defaultHost'>): {
+  links: AppRecord['links'];
+  warnings: Problem[];
+} {
+  if (backup.app !== app || !record.links) return { links: undefined, warnings: [] };
+  // A link of 0.5.0 would otherwise be bound to whichever app has its target's name now.
+  const links = record.links.map((link) => ({ ...link, origin: link.origin ?? null }));
+  const view = { apps: records.readable };
+  const missing = new Set(links.flatMap((link) => (findLinkTarget(view, link) ? [] : link.app)));
+  const warnings = [...missing].map((target) =>
+    createWarning('link-target-missing', {
+      subject: target,
+      message: `${app} has a link to ${target}, which no longer exists. It may not start without that app.`,
+      fix: `Restore that app first, with \`covey backup restore ${shellQuote(target)}\`.`,
+    }),
+  );
+  return { links, warnings };
 }
 
 function identifyingSource({ app, backup, record, records }: RestoredAppInput) {

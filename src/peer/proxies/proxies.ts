@@ -302,9 +302,10 @@ export async function startProxies(deps: {
       if (name.endsWith(SHARED_NAME_SUFFIX))
         return resolveContainerName(name.slice(0, -SHARED_NAME_SUFFIX.length), sharedAddresses, view());
       const link = linkIdInServerName(name);
+      const current = view();
       return link
-        ? resolveLinkServer(link, linkAddresses, view())
-        : resolveContainerName(name, addresses, view());
+        ? resolveLinkServer(link, linkAddresses, current && withNextSites(current))
+        : resolveContainerName(name, addresses, current);
     },
     clientAddresses.reachableAddress,
   );

@@ -238,6 +238,33 @@ it("signs a site user in to Miniflux, which trusts covey's header", async () => 
   );
 });
 
+it('restores both apps from their backups, the database first', async () => {
+  const store = '/var/lib/buttervolume/link-backups';
+  onTestFinished(async () => {
+    await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
+    for (const node of NODES) await must(node, 'rm', '-rf', store);
+  });
+  // The store is a directory of one node, which uploads both backups as the replica.
+  await reader.covey('move', 'reader', '--to', 'node1', '--replica', 'node2', '--wait');
+  await pg.covey('move', 'pg', '--to', 'node3', '--replica', 'node2', '--wait');
+  await must('node2', 'mkdir', store);
+  const setStore = ['covey', 'backup', 'store', store, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const stored = await runOn('node2', setStore, { input: 'RESTIC_PASSWORD=correct horse battery' });
+  expect(stored.exitCode, stored.stderr).toBe(0);
+  for (const app of ['reader', 'pg']) await must('node2', 'covey', 'backup', 'create', app, '--wait');
+  for (const app of ['reader', 'pg']) await reader.covey('app', 'destroy', app, '--yes', '--wait');
+  expect((await covey('node2', 'backup', 'restore', 'reader', '--plan')).stdout).toMatch(
+    /backup\s+restore\s+pg/,
+  );
+  expect(await must('node2', 'covey', 'backup', 'restore', '--all', '--yes')).toContain(
+    'Restored 2 of 2 apps.',
+  );
+  expect(await appReaches('reader', 'miniflux')).toBe(true);
+  await reader.expectNoFailedRequest('move of the restored database', () =>
+    pg.covey('move', 'pg', '--to', 'node1', '--replica', 'node3', '--wait'),
+  );
+});
+
 it('links a running app, keeps the link through renames, and gives it to no rehearsal', async () => {
   onTestFinished(async () => {
     for (const app of ['memos', 'store']) await removeApp(app);

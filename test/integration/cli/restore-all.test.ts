@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import { createWarning, warningProgress } from '../../../src/lib/warnings.ts';
 import { covey, peerArgs, startFakePeer, useCertificates } from './run-cli.ts';
 
 useCertificates();
@@ -19,7 +20,7 @@ const backup = (app: string, node: string) => ({
 /**
  * Starts a new cluster of n1 and n2, on which `wiki` is already deployed. Restoring `blog` fails.
  */
-async function startCluster() {
+async function startCluster(links: Record<string, string> = {}) {
   const requests: Pick<RestoreRequest, 'app' | 'master' | 'fromBackup' | 'at'>[] = [];
   const served = await startFakePeer({
     Apps: async () => ({ apps: [{ name: 'wiki', master: 'n2' }] }),
@@ -36,7 +37,13 @@ async function startCluster() {
           ? [{ ...backup('shop', 'n2'), at: earlier }]
           : [backup('blog', 'n3'), backup('chat', 'lost'), backup('shop', 'n2'), backup('wiki', 'n1')],
     }),
-    async *Restore({ app, master, fromBackup, at }) {
+    async *Restore({ app, master, fromBackup, at, planOnly }) {
+      if (planOnly) {
+        const subject = links[app];
+        if (subject)
+          yield warningProgress(app, createWarning('link-target-missing', { subject, message: 'Missing.' }));
+        return;
+      }
       requests.push({ app, master, fromBackup, at });
       if (app === 'blog') throw new CoveyError('failed', 'It does not build.');
       yield { outcome: { app, generation: 7 } };
@@ -59,6 +66,15 @@ test('restores all missing apps, even if one of them fails', async () => {
   expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nblog +2026-03-01T09:00:00Z +1 GiB +n1\n/);
   expect(stdout).toContain('blog: It does not build.');
   expect(stdout).toMatch(/Restored 2 of 3 apps[.]$/);
+});
+
+test.each([
+  [{ blog: 'shop', shop: 'chat' }, ['chat', 'shop', 'blog']],
+  [{ blog: 'chat', chat: 'blog', shop: 'gone' }, ['chat', 'blog', 'shop']],
+])('restores the targets of the links %j first', async (links, order) => {
+  const { peer, requests } = await startCluster(links);
+  await covey(['backup', 'restore', '--all', '--yes', ...peer]);
+  expect(requests.map(({ app }) => app)).toEqual(order);
 });
 
 test('--plan lists the apps and restores nothing', async () => {

@@ -57,6 +57,7 @@ export async function admitRelease(
     preview: spec.preview,
     stopped: spec.stopped,
     importing: spec.importing,
+    links: spec.links,
     settings: deploy.settings,
     losesSlave,
     members,

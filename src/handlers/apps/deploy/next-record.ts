@@ -27,10 +27,11 @@ export function nextRecord(input: {
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
   preview?: AppRecord['trial'];
-  /** If absent, these three keep their current values. */
+  /** If absent, these four keep their current values. */
   goal?: AppRecord['protection_goal'];
   stopped?: AppRecord['stopped'];
   importing?: AppRecord['importing'];
+  links?: AppRecord['links'];
   settings?: AppSettings | undefined;
   /** Marks the previous slave as lost, unless the app gets another one or declines it. */
   losesSlave?: boolean;
@@ -66,6 +67,7 @@ export function nextRecord(input: {
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(preview && { trial: preview }),
     ...(stopped !== undefined && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
+    ...(input.links && { links: input.links }),
     ...(input.importing && { importing: input.importing }),
     ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),
