@@ -328,7 +328,7 @@ function renderSite(
     const directives = [
       bind(paths[scheme], challengeHost(served)),
       ...(isDown ? closedAppMarkers(app, settings) : appMarkers(app, paths, settings)),
-      ...(app.hasSettings && !isDown ? accessLoggersMarker(completed) : []),
+      ...(app.hasSettings && !isDown ? accessLoggersMarker(completed, app.name) : []),
       ...(isWildcard && exactHosts ? [directive(['vars', EXACT_HOSTS_VARIABLE, exactHosts.join(' ')])] : []),
       ...(acceptsCertificate ? [directive(['vars', WILDCARD_CERTIFICATE_VARIABLE, first.host])] : []),
       ...site.closing,
@@ -376,14 +376,15 @@ function protectionMarker(
  * Lists the logs that get the site's writing requests, besides covey's. A bare `log` has the empty name. A
  * log with `hostnames` gets those for all hosts of the site.
  */
-function accessLoggersMarker(directives: readonly Directive[]): Directive[] {
-  const names = directives
-    .filter(
-      ({ name, block = [] }) =>
-        name.text === 'log' && !block.some((line) => line.name.text === 'no_hostname'),
-    )
-    .map((log) => encodeURIComponent(argTexts(log)[0] ?? ''));
-  return [directive(['vars', ACCESS_LOGGERS_VARIABLE, names.join(' ')])];
+function accessLoggersMarker(directives: readonly Directive[], app: string): Directive[] {
+  const has = ({ block = [] }: Directive, key: string) => block.some(({ name }) => name.text === key);
+  const logs = directives.filter((each) => each.name.text === 'log' && !has(each, 'no_hostname'));
+  // Caddy writes to no log at all for a host that has none of its own.
+  const missing = logs.every((log) => has(log, 'hostnames'))
+    ? [directive(['log', `${app}/(0)`], [directive(['output', 'discard'])])]
+    : [];
+  const names = [...logs, ...missing].map((log) => encodeURIComponent(argTexts(log)[0] ?? ''));
+  return [directive(['vars', ACCESS_LOGGERS_VARIABLE, names.join(' ')]), ...missing];
 }
 
 function bind(socket: string, before: readonly string[] = []): Directive {

@@ -91,6 +91,7 @@ beforeAll(async () => {
       `log own {\nno_hostname\n}\nhandle /a {\nlog_name own\n}\nreverse_proxy ${app}`,
       { settings: {} },
     ],
+    unnamed: [`log own {\nno_hostname\n}\nreverse_proxy ${app}`, { settings: {} }],
     skipped: [`log_skip /a\nreverse_proxy ${app}`, { settings: {} }],
     shop: [`reverse_proxy ${app}`, durable({ paths: ['/un.subscribe'], except: ['/search'] })],
     bank: [`reverse_proxy ${app}`, durable({ strict: true })],
@@ -135,11 +136,11 @@ it('reports the writes of apps with settings, and no read', async () => {
 });
 
 it("reports the writes that a site's own logs select or skip, and no read", async () => {
-  const urls = ['hosted.test/', 'named.test/', 'named.test/a', 'skipped.test/a'];
+  const urls = ['hosted.test/', 'unnamed.test/', 'named.test/a', 'skipped.test/a'];
   written.length = 0;
   for (const method of ['GET', 'POST']) for (const url of urls) await send(method, url);
   await vi.waitFor(
-    () => expect(written).toEqual(['hosted', 'named', 'named', 'skipped'].map(holdId)),
+    () => expect(written).toEqual(['hosted', 'unnamed', 'named', 'skipped'].map(holdId)),
     10_000,
   );
 });
