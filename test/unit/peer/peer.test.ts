@@ -91,6 +91,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'Cannot deploy the preview of a merge request',
     'Cannot remove the preview',
     'The scheduled failover test failed',
+    'Cannot compare the replica with its master',
     'Cannot repair the replica',
     'Cannot create a new replica',
     "Cannot adapt the app's automatic failover to the size of the cluster",

@@ -212,7 +212,7 @@ export async function simulateMoves(disk: string, random: Random, trace: (line: 
     const deps = { node: now.master, deployRoot: root, locks, kv, lease: { covers: () => false } };
     // The simulated nodes always reach Consul and have the current record.
     const outgoingMoves = { interrupted: () => undefined };
-    const fakes = { ...deps, store, compose, outgoingMoves } as unknown as Parameters<
+    const fakes = { ...deps, store, compose, outgoingMoves, isCurrent: () => true } as unknown as Parameters<
       typeof queryStartPreconditions
     >[0];
     const { isToBeUndone, lost } = await queryStartPreconditions(fakes, { name, record: now }, signal);

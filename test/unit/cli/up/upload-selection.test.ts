@@ -24,6 +24,7 @@ it('uploads only the data directories that fill a new volume', () => {
     volumes: ['shop_old'],
   });
   expect(selection).toEqual({
+    defining: [],
     omitted: ['app/old', 'app/tmp', 'app/unmounted'],
     data: ['app/new'],
     required: ['app', 'app/Dockerfile', 'app/a.conf'],

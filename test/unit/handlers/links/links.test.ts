@@ -4,7 +4,7 @@ import { describeLinksOf, findLinkTarget } from '../../../../src/cluster/links.t
 import { type ClusterView, recordOf } from '../../../../src/cluster/view.ts';
 import { linkRelayName } from '../../../../src/docker/links/relays.ts';
 import { linkWarnings } from '../../../../src/engine/operations/link-warnings.ts';
-import { originFieldsOf } from '../../../../src/handlers/backups/restored-app.ts';
+import { restoredLinksOf } from '../../../../src/handlers/backups/restored-app.ts';
 import { createClientPauser, pauseRequestsHandler } from '../../../../src/handlers/links/client-pauses.ts';
 import { linkCheck } from '../../../../src/handlers/links/link-check.ts';
 import { createLostConnectionFinder } from '../../../../src/handlers/links/lost-connections.ts';
@@ -69,7 +69,9 @@ test.each([
 
 test('a client that is restored from a backup of 0.5.0 does not reach a new app with the name of its target', () => {
   const record = parseRecord('reader', JSON.stringify(READER));
-  const [link] = originFieldsOf('reader', { app: 'reader', at: 150 }, record).links ?? [];
+  const [link] =
+    restoredLinksOf({ app: 'reader', backup: { app: 'reader' }, record, records: { readable: [] } }).links ??
+    [];
   const targets = [ORIGINAL, NEWER].map((pg) => findLinkTarget(viewWith({ pg }), link)?.name);
   expect(targets).toEqual(['pg', undefined]);
 });
