@@ -16,6 +16,7 @@ export const WITHOUT_SETS = {
   gate: {
     isOpen: unexpectedCall,
     pendingReverts: async () => [],
+    isStillMaster: async () => true,
     isSettled: unexpectedCall,
     needsNoConsul: () => false,
   },

@@ -92,7 +92,7 @@ export async function volumesFeature({
   const purgeTimes = await openPurgeTimes(config.state, logger);
   const { consulHasLeader } = gossip;
   const gate = createReplicationGate({ node, kv, fences, lease: guards.lease.keeper, consulHasLeader });
-  const admit = createSnapshotAdmission({ node, kv, fences, view: watched.view.get, consulHasLeader });
+  const admit = createSnapshotAdmission({ node, kv, fences, store, view: watched.view.get, consulHasLeader });
   const transfers = await startVolumeTransfers({ ...peers, config, store, admit, logger });
   const cleanUp = createSetCleanup({ ...transfers, node, store, replicas, view: watched.view.get, logger });
   transfers.received.subscribe((volume) => void cleanUp(volume));

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { appModelOf } from '../../../app/model.ts';
-import { automaticFailoverOf } from '../../../app/protection-goal.ts';
 import { createAppFilter } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, replicatedVolumesIn } from '../../../cluster/view.ts';
@@ -268,13 +267,12 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
 }
 
 /**
- * Passes the gate once after each operation on an app with automatic failover, so that the jobs of its
+ * Passes the gate once after each operation on an app with a replica, so that the jobs of its
  * single volumes can continue if Consul fails later.
  */
 export function replicationPermissionJobs({ node, gate }: { node: string; gate: ReplicationGate }): JobKind {
   const gatedApps = createAppFilter(
-    ({ record }) =>
-      record.master === node && !appModelOf(record).usesSnapshotSets && automaticFailoverOf(record),
+    ({ record }) => record.master === node && !appModelOf(record).usesSnapshotSets && record.slave,
   );
   return {
     failure: 'Cannot check whether the app may be replicated without Consul',

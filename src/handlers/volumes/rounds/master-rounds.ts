@@ -35,7 +35,7 @@ export interface MasterRounds extends Omit<EarlyRounds, 'afterTransfer'> {
 interface MasterRoundDeps extends Pick<ClusterContext, 'node' | 'kv' | 'peer' | 'logger'> {
   view: Pick<Watched<ClusterView | undefined>, 'get' | 'subscribe'>;
   gossip: Pick<NodeGossip, 'members'>;
-  gate: Pick<ReplicationGate, 'pendingReverts'>;
+  gate: Pick<ReplicationGate, 'isStillMaster'>;
   /** See `createWriteRounds`. */
   budget: number;
   restMs(app: string): number;
@@ -92,7 +92,7 @@ export function createMasterRounds(deps: MasterRoundDeps): MasterRounds {
             slave !== undefined && (memberStateOf(deps.gossip.members() ?? [], slave) ?? 'alive') === 'alive'
           );
         },
-        isStillReplicated: async (signal) => (await gate.pendingReverts(app, signal)) !== null,
+        isStillReplicated: (signal) => gate.isStillMaster(app, signal),
         confirmAfterMove: (signal) => confirmAfterMove(app, signal),
         onDue: due.set,
         onStateChange: onChange,

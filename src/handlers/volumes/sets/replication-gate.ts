@@ -19,9 +19,11 @@ export interface ReplicationGate {
   pendingReverts(app: string, signal: AbortSignal): Promise<PendingReverts | null>;
   /** Returns whether all live volumes on this node are the app's data. Errors: as in `pendingReverts`. */
   isOpen(app: string, signal: AbortSignal): Promise<boolean>;
+  /** Returns whether no failover can have started. Without Consul, only a lease shows that. Errors: as in `pendingReverts`. */
+  isStillMaster(app: string, signal: AbortSignal): Promise<boolean>;
   /** Whether Consul has allowed the replication, and no operation has run a step here since. */
   isSettled(app: string): boolean;
-  /** Whether the app `isSettled` and its lease is valid. */
+  /** Whether the app `isSettled`, and no expired lease forbids it. */
   needsNoConsul(app: string): boolean;
 }
 
@@ -37,11 +39,16 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
   /** For each app, its `passCount` before the last positive response. */
   const settledAt = new Map<string, number>();
   const isSettled = (app: string) => settledAt.get(app) === fences.passCount(app);
-  const needsNoConsul = (app: string) => isSettled(app) && lease.covers(app) && !lease.forbids(app);
+  const needsNoConsul = (app: string) => isSettled(app) && !lease.forbids(app);
 
-  async function pendingReverts(app: string, signal: AbortSignal): Promise<PendingReverts | null> {
+  async function pendingReverts(
+    app: string,
+    signal: AbortSignal,
+    needsLease = false,
+  ): Promise<PendingReverts | null> {
+    const mayUseLast = () => needsNoConsul(app) && (!needsLease || lease.covers(app));
     // Without a leader, each read would wait for its timeout.
-    if (deps.consulHasLeader() === false && needsNoConsul(app)) return [];
+    if (deps.consulHasLeader() === false && mayUseLast()) return [];
     const passCount = fences.passCount(app);
     try {
       const reverts = await loadPendingReverts(deps, app, signal);
@@ -49,7 +56,7 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
       else settledAt.delete(app);
       return reverts;
     } catch (thrown) {
-      if (asCoveyError(thrown).code === 'unavailable' && needsNoConsul(app)) return [];
+      if (asCoveyError(thrown).code === 'unavailable' && mayUseLast()) return [];
       throw thrown;
     }
   }
@@ -58,6 +65,7 @@ export function createReplicationGate(deps: ReplicationGateDeps): ReplicationGat
     isSettled,
     needsNoConsul,
     pendingReverts,
+    isStillMaster: async (app, signal) => (await pendingReverts(app, signal, true)) !== null,
     isOpen: async (app, signal) => revertsNothing(await pendingReverts(app, signal)),
   };
 }

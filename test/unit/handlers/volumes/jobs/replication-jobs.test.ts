@@ -130,7 +130,7 @@ async function setUp(view: ClusterView | undefined, directory?: string) {
 }
 
 describe('scheduled replication', () => {
-  it('continues without Consul only for an app with automatic failover that no operation has changed', async () => {
+  it('continues without Consul only for the apps that no operation has changed', async () => {
     const takeover = { after: '10s', max_age: '1h' };
     const appWith = (name: string, more: Partial<AppRecord>): ViewedApp => ({
       name,
@@ -146,8 +146,15 @@ describe('scheduled replication', () => {
     isConsulReachable(false);
     world.steps += 1;
     await expect
-      .poll(() => sent.slice(3).map(({ volume }) => volume), { timeout: 5_000 })
-      .toEqual(['shop', 'shop']);
+      .poll(
+        () =>
+          sent
+            .slice(3, 7)
+            .map(({ volume }) => volume)
+            .sort(),
+        { timeout: 5_000 },
+      )
+      .toEqual(['shop', 'shop', 'wiki', 'wiki']);
   });
 
   it('sends a new volume immediately and without a fencing number, then at its interval', async () => {

@@ -33,10 +33,17 @@ it('an app with a valid lease replicates without Consul', async () => {
 
 it.each([
   ['an operation has run a step since', { passCount: 4 }],
-  ['it has no automatic failover', { covers: false }],
   ['its lease has expired', { forbids: true }],
 ])('an app does not replicate without Consul if %s', async (_, change) => {
   const { gate, state } = await openedGate();
   Object.assign(state, change);
   await expect(gate.isOpen('shop', signal)).rejects.toMatchObject({ code: 'unavailable' });
+});
+
+it('an app without a lease replicates without Consul, but its rounds confirm no durable write', async () => {
+  const { gate, state } = await openedGate();
+  expect(await gate.isStillMaster('shop', signal)).toBe(true);
+  state.covers = false;
+  expect(await gate.isOpen('shop', signal)).toBe(true);
+  await expect(gate.isStillMaster('shop', signal)).rejects.toMatchObject({ code: 'unavailable' });
 });

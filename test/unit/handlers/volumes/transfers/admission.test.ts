@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { parseRecord } from '../../../../../src/app/record.ts';
 import { createSnapshotAdmission } from '../../../../../src/handlers/volumes/transfers/admission.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 
@@ -6,11 +7,12 @@ const record = { repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', vo
 const replica = { app: 'shop', fence: null, operation: 'o', volume: 'db', snapshot: 'db@x', from: 'node1' };
 
 /** Sets up the receiver node2. Consul returns `value` as the app's record, or throws it. */
-function receiver(value: unknown) {
+function receiver(value: unknown, deps: object = {}) {
   const asked: { key: string; consistent: boolean | undefined }[] = [];
   const passed: [string, number][] = [];
   const admit = createSnapshotAdmission({
     node: 'node2',
+    ...deps,
     kv: {
       get: async (key, options) => {
         asked.push({ key, consistent: options?.consistent });
@@ -72,4 +74,15 @@ it("an operation's snapshot is admitted by its fencing number, without reading t
   await admit({ ...replica, fence: 7 });
   expect(asked).toEqual([]);
   expect(passed).toEqual([['shop', 7]]);
+});
+
+it('without Consul, a replica is accepted until this node has a live volume', async () => {
+  const view = () => ({ apps: [{ name: 'shop', record: parseRecord('shop', JSON.stringify(record)) }] });
+  const admitWith = (isLive: boolean) =>
+    receiver(new CoveyError('unavailable', 'no leader'), {
+      view,
+      store: { exists: async () => isLive },
+    }).admit(replica);
+  await expect(admitWith(false)).resolves.toBeUndefined();
+  await expect(admitWith(true)).rejects.toMatchObject({ code: 'unavailable' });
 });
