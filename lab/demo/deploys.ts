@@ -92,7 +92,7 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
     expect((await appListing()) === before, "the app's record to be unchanged");
     await expectNotes('node2', book.notes);
     await editCode(book, broken, good);
-    return `The deploy failed with exit status ${exitCode}. The previous release still runs, with its data.`;
+    return `The deploy failed with exit status ${exitCode}. The previous release runs again, on the current data.`;
   });
 }
 

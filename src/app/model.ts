@@ -15,6 +15,8 @@ export interface AppModel {
   hasFixedAddresses: boolean;
   /** The undo of a deploy does not run the one-shot tasks of the previous release again. */
   skipsTasksInUndo: boolean;
+  /** An undo restores a snapshot only if no service of the failed release can have confirmed a write. */
+  keepsConfirmedWrites: boolean;
   /** covey looks for data that would be lost: replaced files, earlier snapshots and missing host paths. */
   inspectsData: boolean;
   /**
@@ -40,6 +42,7 @@ export function appModelOf({ settings }: { readonly settings?: object | null | u
     managesTraffic: isSet,
     hasFixedAddresses: isSet,
     skipsTasksInUndo: isSet,
+    keepsConfirmedWrites: isSet,
     inspectsData: isSet,
     isPlacedByCovey: isSet,
     adaptsProject: isSet,

@@ -68,7 +68,10 @@ function serviceChangeLines(plan: Plan): string[] {
     return `${service.padEnd(width)}  ${change}${startFirst ? ' (start-first)' : ''}${why}`;
   });
   if (kept.length > 0) lines.push(`Unchanged: ${kept.join(', ')}`);
-  if (plan.restoresData) lines.push('If this fails, covey restores the previous release and its data.');
+  if (plan.restoresData)
+    lines.push(
+      'If this fails, covey restores the previous release, and its data unless a new service has started.',
+    );
   return lines.map((line) => `  ${sanitizeLine(line)}`);
 }
 

@@ -68,6 +68,7 @@ export const STATUS_REASONS = {
   'durable-writes-suspended': error('replica'),
   'slave-lost': error('replica'),
   'replica-missing': error('replica'),
+  'discarded-writes': error('snapshot'),
   'unprotected-writes': error('data'),
   'failover-blocked': error('failover'),
   'failover-waiting': error('failover'),

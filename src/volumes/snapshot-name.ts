@@ -51,10 +51,19 @@ export const FROM_BACKUP_LABEL = 'from-backup';
 /** Labels the data that was written to a volume before an undo reverted or removed the volume. */
 export const UNDONE_LABEL = 'undone';
 
+/** Like `UNDONE_LABEL`, if a service may have confirmed that data to a client or another system. */
+export const DISCARDED_LABEL = 'discarded';
+
 /** Labels a replica that differed from the master's snapshot, or whose files the master could not read. */
 export const MISMATCH_LABEL = 'mismatch';
 
-const ONLY_COPY_LABELS = [REMOVED_LABEL, UNDONE_LABEL, BEFORE_ROLLBACK_LABEL, MISMATCH_LABEL];
+const ONLY_COPY_LABELS = [
+  REMOVED_LABEL,
+  UNDONE_LABEL,
+  DISCARDED_LABEL,
+  BEFORE_ROLLBACK_LABEL,
+  MISMATCH_LABEL,
+];
 
 /** Whether the label marks an unrequested safety snapshot whose data a user may miss. */
 export const isOnlyCopy = ({ kind, mark }: Pick<SnapshotName, 'kind' | 'mark'>): boolean =>

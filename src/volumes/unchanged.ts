@@ -101,6 +101,18 @@ export async function isVolumeEmpty(
   return (await stat(store.volumePath(volume))).size === 0;
 }
 
+/** Whether a volume is unchanged since it was created, cloned or restored. True is certain. */
+export async function isVolumeAsCreated(
+  store: Pick<VolumeStore, 'root' | 'volumePath'>,
+  volume: string,
+  options: BtrfsOptions = {},
+): Promise<boolean> {
+  await syncFilesystem(store.root, options);
+  const live = await showSubvolume(store.volumePath(volume), options);
+  // A write can share its transaction with the creation of an empty volume, but not with a snapshot.
+  return live.parentUuid !== null && live.generation === live.createdAtGeneration && !live.hasNested;
+}
+
 /**
  * Saves a volume as a safety snapshot before it is removed. Returns null if nothing would be lost:
  * a snapshot has its state, or the volume is empty, provisional or missing.

@@ -149,8 +149,8 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   '{} is removed': '{} est supprimé',
   '{} is replaced': '{} est remplacé',
   '{} is replaced without a pause': '{} est remplacé sans interruption',
-  'If this fails, covey restores the previous release and its data.':
-    'En cas d’échec, covey rétablit la version précédente et ses données.',
+  'If this fails, covey restores the previous release, and its data unless a new service has started.':
+    'En cas d’échec, covey rétablit la version précédente, et ses données si aucun nouveau service n’a démarré.',
   'Unchanged: {}': 'Sans changement : {}',
   'No service has changed, so nothing restarts.': 'Aucun service n’a changé, donc rien ne redémarre.',
   step: 'étape',

@@ -28,7 +28,13 @@ export function ServiceChanges({
         </li>
       ))}
       {kept.length > 0 && <li>{t('Unchanged: {}', kept.join(', '))}</li>}
-      {restoresData && <li>{t('If this fails, covey restores the previous release and its data.')}</li>}
+      {restoresData && (
+        <li>
+          {t(
+            'If this fails, covey restores the previous release, and its data unless a new service has started.',
+          )}
+        </li>
+      )}
     </ul>
   );
 }

@@ -54,6 +54,7 @@ const SNAPSHOT_REASONS: readonly string[] = [
   'removed-data',
   'rolled-back-data',
   'undone-data',
+  'discarded-writes',
   'mismatched-data',
 ] satisfies StatusReason[];
 

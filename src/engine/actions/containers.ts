@@ -16,15 +16,22 @@ import { delayField } from '../delays.ts';
 import type { OutgoingMoves } from '../guards/outgoing-moves.ts';
 import { imageIdsSchema, warningsOfResult } from '../results.ts';
 import { type ActionOptions, createLineReporter } from './action.ts';
+import { confirmedWritesSchema, protectConfirmedWrites, withSnapshotsOfStep } from './confirmed-writes.ts';
 import type { HealthDeps } from './health.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 import {
   previousReleaseSchema,
+  type ReplacedServices,
   restorePreviousRelease,
   stopPreviousRelease,
   withUndoInput,
 } from './partial/previous-release.ts';
-import { partialStartSchema, removeReleaseContainers, startReplacements } from './partial/replacement.ts';
+import {
+  partialStartSchema,
+  removeReleaseContainers,
+  restoreReplaced,
+  startReplacements,
+} from './partial/replacement.ts';
 import { earlierFaultsOf, faultsFieldOf } from './readiness/earlier-faults.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
 import { startCreatedContainers } from './start-created.ts';
@@ -83,6 +90,8 @@ export const stopStep = defineNodeStep({
     services: serviceSubsetSchema,
     /** Set if the other services keep running. */
     partial: previousReleaseSchema.optional(),
+    /** Set if all services stop, and the undo tries them on the current data before it restores any. */
+    previous: previousReleaseSchema.optional(),
     /** The new master, if the app stops for a move. */
     movesTo: z.string().optional(),
   }),
@@ -96,13 +105,20 @@ export const stopStep = defineNodeStep({
     return faults ? { ...result, ...faults } : result;
   },
   warnings: preStopWarningsOf,
-  fillUndo: (action, results) =>
-    action.partial ? { ...action, partial: withUndoInput(action.partial, results) } : action,
+  fillUndo: (action, results) => ({
+    ...action,
+    ...(action.partial && { partial: withUndoInput(action.partial, results) }),
+    ...(action.previous && { previous: withUndoInput(action.previous, results) }),
+  }),
   undo: async (deps, action, result, options) => {
-    const { folder, project, running, underscores, services, partial } = action;
+    const { folder, project, running, underscores, services, partial, previous } = action;
     const faults = earlierFaultsOf(result);
     await updateConfigsOfRelease(deps.compose, action, options.signal);
-    if (partial) return restorePreviousRelease(deps, { folder, project, ...partial }, faults, options);
+    if (partial) {
+      const start = (selected: ReplacedServices) =>
+        restoreReplaced(deps, { folder, project, faults }, { ...partial, ...selected }, options);
+      return restorePreviousRelease(deps, { folder, project, ...partial, faults, start }, options);
+    }
     if (action.movesTo !== undefined) await deps.outgoingMoves.end(folder);
     const { signal, report } = options;
     if (!running) return;
@@ -112,10 +128,19 @@ export const stopStep = defineNodeStep({
     const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
     await stopInDependencyOrder(engine, stopping, { signal });
+    const restart = (only: string[] | undefined) =>
+      restartRelease(
+        deps,
+        { folder, project, underscores, services, only, faults },
+        { signal, onLine: createLineReporter(report) },
+      );
+    if (previous) {
+      const start = ({ restarts }: ReplacedServices) => restart(restarts);
+      const release = { folder, project, ...previous, faults, start, isWholeApp: true };
+      return restorePreviousRelease(deps, release, options);
+    }
     const tasks = await findSkippedTasks(folder, action.tasks);
-    const only = action.only?.filter((service) => !tasks.includes(service));
-    const release = { folder, project, underscores, services, only, faults };
-    await restartRelease(deps, release, { signal, onLine: createLineReporter(report) });
+    await restart(action.only?.filter((service) => !tasks.includes(service)));
     const skipped = tasks.filter((task) => action.only?.includes(task));
     return skippedTaskRemarks(options.mandate.app, skipped);
   },
@@ -143,8 +168,12 @@ export const startStep = defineNodeStep({
     partial: partialStartSchema.optional(),
     /** Services whose dependencies are not ready in time are left to the reconciliation loop. */
     isFailover: z.boolean().optional(),
+    /** Set for an existing app with settings. */
+    writes: confirmedWritesSchema.optional(),
   }),
   app: 'starts',
+  fillUndo: (action, results) =>
+    action.writes ? { ...action, writes: withSnapshotsOfStep(action.writes, results) } : action,
   run: async (deps: StartDeps, action, options) => {
     const { folder, project, only, underscores, services, created, partial, isFailover } = action;
     const warnings = await updateConfigsOfRelease(deps.compose, action, options.signal);
@@ -168,12 +197,13 @@ export const startStep = defineNodeStep({
   },
   warnings: warningsOfResult,
   undo: async (deps, action, _result, { signal }) => {
-    const { partial, newVolumes, isPreview } = action;
-    const tasks = await taskRemarks(deps.engine, action, signal);
-    if (!partial) return [...tasks, ...(await undoReleaseStart(deps, action, signal))];
+    const { folder, project, partial, newVolumes, isPreview, writes } = action;
+    const remarks = await taskRemarks(deps.engine, action, signal);
+    if (writes) remarks.push(...(await protectConfirmedWrites(deps, { folder, project, ...writes }, signal)));
+    if (!partial) return [...remarks, ...(await undoReleaseStart(deps, action, signal))];
     await removeReleaseContainers(deps.engine, { ...action, replaced: partial.stopped }, signal);
     const inDocker = await deps.engine.volumes({ signal });
-    return [...tasks, ...(await removeAddedVolumes(deps, newVolumes, inDocker, signal, isPreview))];
+    return [...remarks, ...(await removeAddedVolumes(deps, newVolumes, inDocker, signal, isPreview))];
   },
 });
 

@@ -1,9 +1,11 @@
 import { z } from 'zod';
+import type { Container } from '../../docker/engine.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
 import type { ReportStepProgress } from './action.ts';
+import { isCurrentDataKept, keepCurrentData } from './confirmed-writes.ts';
 import { defineNodeStep } from './kind.ts';
 import {
   countersField,
@@ -41,7 +43,8 @@ export interface SnapshotSetDeps {
  *
  * Undo: reverts the volumes to the snapshots, after saving the data written since. With `label`, it
  * reverts only volumes that have been replaced. It first stops the project's containers, because a
- * restarted peer may have started them, and waits for any other containers that write.
+ * restarted peer may have started them, and waits for any other containers that write. With
+ * `keepsConfirmedWrites`, it reverts nothing if a service has run since. See confirmed-writes.ts.
  */
 export const snapshotStep = defineNodeStep({
   schema: z.object({
@@ -52,6 +55,7 @@ export const snapshotStep = defineNodeStep({
     kept: keptServicesSchema.optional(),
     /** The plan has a `hold` step, which does nothing if the proxies are failing. */
     needsHold: z.boolean().optional(),
+    keepsConfirmedWrites: z.boolean().optional(),
   }),
   names: ({ label }) => Boolean(label),
   fill: (action, { heldFor }) =>
@@ -84,12 +88,19 @@ export const snapshotStep = defineNodeStep({
     }
     return { snapshots, ...limits };
   },
-  undo: async (deps, { project, label, kept }, result, options) => {
+  undo: async (deps, { project, label, kept, keepsConfirmedWrites }, result, options) => {
     const { engine, store } = deps;
     const { signal, report, mandate } = options;
     // If there is no result, the step did not finish, so no later step has started.
     if (result === undefined) return [];
     const { snapshots } = snapshotResult.parse(result);
+    if (project && keepsConfirmedWrites) {
+      const containers = await engine.containers({ project, signal });
+      const isRestarted = ({ service, state }: Container) =>
+        ['running', 'paused', 'restarting'].includes(state) && !kept?.services.includes(service);
+      if (containers.some(isRestarted)) await keepCurrentData(store, snapshots, signal);
+      if (await isCurrentDataKept(store, snapshots)) return [];
+    }
     if (project && kept) {
       const { keptData } = z.object({ keptData: keptDataSchema }).parse(result);
       if (keptData.reachable.length > 0) return [];

@@ -14,7 +14,7 @@ import {
   type ReleaseScript,
   runsUpdateScript,
 } from './release-steps.ts';
-import { restartFieldsOf } from './undo.ts';
+import { previousReleaseFieldOf, restartFieldsOf } from './undo.ts';
 
 /**
  * Adds the steps that stop the running release, put the data in place, and start the new release.
@@ -86,6 +86,7 @@ export function addMasterStop(steps: PlanBuilder, input: FullReplacementInput, o
     images,
     running,
     ...restartFieldsOf(input, old),
+    ...previousReleaseFieldOf(input, old),
     // No node starts a stopped app after a boot.
     ...(record.master !== old.master && !isAppStopped(old) && { movesTo: record.master }),
   });

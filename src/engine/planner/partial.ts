@@ -8,7 +8,7 @@ import { addHold } from './cutover.ts';
 import type { DeployBase, DeployInput, StopFirstInput } from './deploy-input.ts';
 import { knownGoodServices } from './release-steps.ts';
 import { addStandIn, type StartFirstDeploy } from './start-first.ts';
-import { findOtherWriters, finishedServicesOf, hasOwnVolumes } from './undo.ts';
+import { confirmedWritesFieldOf, findOtherWriters, finishedServicesOf, hasOwnVolumes } from './undo.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** The compared services, by the effect that the release has on them. */
@@ -99,6 +99,7 @@ export function addPartialDeploy(
       project,
       newVolumes,
       ...(record.trial && { isPreview: true }),
+      ...confirmedWritesFieldOf(input, steps.list, newVolumes),
       partial: {
         services: namesOf(arriving),
         stopped: namesOf(leaving),
@@ -185,6 +186,7 @@ function addSnapshot(
     kind: 'snapshot',
     volumes,
     project: identity.project,
+    keepsConfirmedWrites: true,
     kept: {
       services: running,
       isHeld: isHolding || inMaintenance,

@@ -12,6 +12,7 @@ import { addCertificates, runsUpdateScript } from './release-steps.ts';
 import { addRestore, addSnapshotFetch } from './restore.ts';
 import { MAX_SEND_ROUNDS } from './rounds.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
+import { keepsConfirmedWrites } from './undo.ts';
 import { addMountCopy, volumesToSeed } from './volume-filling.ts';
 
 /** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
@@ -95,7 +96,12 @@ function addInPlaceData(
     steps.add(master, 'take a snapshot of each shared volume', { kind: 'keep', volumes: shared });
   const volumes = all.filter((volume) => !jointlyWritten.includes(volume));
   if (volumes.length === 0) return '';
-  const from = steps.add(master, 'take a snapshot of each volume', { kind: 'snapshot', volumes, project });
+  const from = steps.add(master, 'take a snapshot of each volume', {
+    kind: 'snapshot',
+    volumes,
+    project,
+    ...(keepsConfirmedWrites(input) && { keepsConfirmedWrites: true }),
+  });
   addConversion(steps, input, old, { from, snapshotted: volumes });
   if (choices.length === 0) return from;
   // The release's own snapshots expire with it, but no other copy has the discarded writes.

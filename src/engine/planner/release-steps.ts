@@ -21,6 +21,7 @@ import type {
   RollingUpdateInput,
   StopFirstInput,
 } from './deploy-input.ts';
+import { confirmedWritesFieldOf } from './undo.ts';
 
 export interface ReleaseScript {
   script: string;
@@ -182,6 +183,7 @@ export function addStart(
     project,
     newVolumes,
     ...(record.trial && { isPreview: true }),
+    ...confirmedWritesFieldOf(input, steps.list, newVolumes),
   } as const;
   // A failover has its hold already.
   if (!existing || (isAppStopped(existing.record) && input.data.from !== 'replicas'))

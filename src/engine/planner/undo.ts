@@ -2,14 +2,17 @@
 
 import { listNames } from '../../app/changes/model-changes.ts';
 import type { ComparedService } from '../../app/changes/service-change.ts';
+import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { appModelOf } from '../../app/model.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { onlyRunningField, runningServicesOf } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { ConfirmedWrites } from '../actions/confirmed-writes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { Step } from '../plan.ts';
 import type { DeployBase, FullReplacementInput, StopFirstInput } from './deploy-input.ts';
+import { volumesToImport } from './driver-change.ts';
 
 /** Returns the services that have completed. A task has no container if an earlier undo has skipped it. */
 export const finishedServicesOf = (services: readonly string[], { containers }: NodeSurvey): string[] =>
@@ -27,6 +30,60 @@ export function restartFieldsOf(
   return { only, tasks: finishedServicesOf(only, oldSurvey) };
 }
 
+const publishedServicesOf = ({ survey, release }: Pick<DeployBase, 'survey' | 'release'>): string[] => [
+  ...(survey.linked?.services ?? []),
+  ...(release.summary?.ports ?? []).flatMap(({ service, reach }) => (reach === 'closed' ? [] : [service])),
+];
+
+/** Whether the previous release can get the current data if the replacement of all services fails. */
+export function keepsConfirmedWrites(input: FullReplacementInput): boolean {
+  const { existing, record, data, conversions, survey } = input;
+  const old = existing?.record;
+  if (!old || ![old, record].every((each) => appModelOf(each).keepsConfirmedWrites)) return false;
+  const keepsVolumes = data.from === 'volumes' && !conversions && volumesToImport(input).length === 0;
+  return keepsVolumes && old.master === record.master && survey.running && !old.balanced && !record.balanced;
+}
+
+/** Returns the field of the `stop` step of all services that lets its undo try the current data first. */
+export function previousReleaseFieldOf(input: FullReplacementInput, old: AppRecord) {
+  if (!keepsConfirmedWrites(input)) return undefined;
+  const services = runningServicesOf(old);
+  const previous = {
+    services,
+    restarts: services,
+    next: input.releaseDir,
+    tasks: finishedServicesOf(services, input.survey),
+    sites: upstreamsOf(old),
+    snapshotStep: `snapshot@${old.master}`,
+  };
+  return { previous };
+}
+
+const isConditionalSnapshot = ({ action }: Step): boolean =>
+  action.kind === 'snapshot' && action.keepsConfirmedWrites === true;
+
+/** Returns the field of the `start` step that tells its undo which data the earlier steps would discard. */
+export function confirmedWritesFieldOf(
+  input: StopFirstInput,
+  steps: readonly Step[],
+  newVolumes: readonly string[],
+): { writes: ConfirmedWrites } | undefined {
+  const { existing, record, jointlyWritten = [] } = input;
+  if (!existing || record.trial || !appModelOf(record).keepsConfirmedWrites) return undefined;
+  const snapshotStep = steps.find(isConditionalSnapshot)?.id;
+  const reverted = steps.flatMap(({ action }) =>
+    action.kind === 'adopt' || (action.kind === 'snapshot' && !action.keepsConfirmedWrites)
+      ? action.volumes
+      : [],
+  );
+  const discarded = [...new Set([...newVolumes, ...reverted])].filter(
+    (volume) => !jointlyWritten.includes(volume),
+  );
+  return {
+    writes: { published: publishedServicesOf(input), discarded, ...(snapshotStep && { snapshotStep }) },
+  };
+}
+
 /**
  * Returns the services and containers that may write to the volumes for others than the new release.
  * @param running the services that keep running
@@ -35,10 +92,10 @@ export function findOtherWriters(
   { survey, release, jointlyWritten = [] }: StopFirstInput,
   running: readonly ComparedService[],
 ): string[] {
-  const isPublished = (name: string) =>
-    survey.linked?.services.includes(name) ||
-    release.summary?.ports.some(({ service, reach }) => service === name && reach !== 'closed');
-  const services = running.filter(({ service, isPrivateStore }) => !isPrivateStore || isPublished(service));
+  const published = publishedServicesOf({ survey, release });
+  const services = running.filter(
+    ({ service, isPrivateStore }) => !isPrivateStore || published.includes(service),
+  );
   const containers = (survey.others ?? []).flatMap(({ value, writer }) =>
     writer === undefined || jointlyWritten.includes(value) ? [] : [writer],
   );
@@ -60,7 +117,7 @@ function findUndoObstacle(steps: readonly Step[]): string | undefined {
 }
 
 export const restoresDataOnFailure = (steps: readonly Step[]): boolean =>
-  findUndoObstacle(steps) === undefined;
+  findUndoObstacle(steps) === undefined && steps.some(isConditionalSnapshot);
 
 export function keptDataWarnings({ existing }: DeployBase, steps: readonly Step[]): Problem[] {
   const obstacle = findUndoObstacle(steps);

@@ -7,6 +7,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import {
   BEFORE_ROLLBACK_LABEL,
+  DISCARDED_LABEL,
   MISMATCH_LABEL,
   parseSnapshotName,
   REMOVED_LABEL,
@@ -30,6 +31,11 @@ const SAFETY_SNAPSHOTS = [
   { label: REMOVED_LABEL, reason: 'removed-data', event: 'before the volume was removed' },
   { label: BEFORE_ROLLBACK_LABEL, reason: 'rolled-back-data', event: 'before a rollback' },
   { label: UNDONE_LABEL, reason: 'undone-data', event: 'before an operation was undone' },
+  {
+    label: DISCARDED_LABEL,
+    reason: 'discarded-writes',
+    event: 'before an undo. The app may have confirmed those writes, and no longer has them',
+  },
   { label: MISMATCH_LABEL, reason: 'mismatched-data', event: 'a replica that did not match its master' },
 ] as const;
 
@@ -41,7 +47,7 @@ const SAME_OPERATION_MS = 15_000;
 
 /**
  * Returns a notice for each safety snapshot that may be the only copy of some data, however many
- * nodes have it, and for each volume that a master has lost.
+ * nodes have it, and for each volume that a master has lost. Discarded writes are a problem instead.
  */
 export function safetySnapshotNotices(
   records: readonly ExistingRecord[],

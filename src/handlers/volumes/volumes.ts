@@ -96,12 +96,19 @@ function replicationTo(onMaster: VolumeStatus | undefined, slave: string | null)
   return onMaster?.replicatedTo === slave ? onMaster : undefined;
 }
 
-export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => [
-  [
-    ...clockProblems(nodes),
-    ...volumeProblems(nodes),
-    ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
-    ...durableWriteProblems(apps, nodes),
-  ],
-  [...subvolumeNotices(nodes), ...safetySnapshotNotices(apps, nodes)],
-];
+export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => {
+  const { error = [], notice = [] } = Object.groupBy(
+    safetySnapshotNotices(apps, nodes),
+    ({ severity }) => severity,
+  );
+  return [
+    [
+      ...clockProblems(nodes),
+      ...volumeProblems(nodes),
+      ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
+      ...durableWriteProblems(apps, nodes),
+      ...error,
+    ],
+    [...subvolumeNotices(nodes), ...notice],
+  ];
+};

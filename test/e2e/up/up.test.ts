@@ -2,7 +2,15 @@ import { chmod, chown } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { must, NODES, record, runOn } from '../support.ts';
-import { createLaptop, fetchPage, findLeaks, type Laptop, postForm, removeApp } from './laptop.ts';
+import {
+  createLaptop,
+  fetchPage,
+  findLeaks,
+  type Laptop,
+  postForm,
+  removeApp,
+  suggestionIn,
+} from './laptop.ts';
 import { DATA_DIRECTORIES, NOTES_DOCKERFILE, NOTES_TEMPLATE, notesCompose } from './notes-project.ts';
 
 const APP = 'notes';
@@ -76,7 +84,7 @@ it("runs a one-off command on the app's data", async () => {
   expect(await laptop.covey(APP, 'run', APP, 'web', '--', 'cat', '/data/notes')).toContain('text=written');
 });
 
-it('undoes a failed deploy, and the writes of its release', async () => {
+it('undoes a failed deploy, and keeps what its service has written', async () => {
   const before = await record(APP);
   const command =
     'command: [sh, -c, "echo broken >> /data/notes && tail -n 1 /data/notes | tr a-z A-Z; exit 1"]';
@@ -84,6 +92,8 @@ it('undoes a failed deploy, and the writes of its release', async () => {
   const { exitCode, all } = await laptop.attempt(APP, ['up']);
   expect([exitCode, all]).toEqual([FAILED, expect.stringContaining('BROKEN')]);
   expect(await record(APP)).toMatchObject({ deploy_id: before?.deploy_id });
+  expect(await fetchPage('node1', HOST, '/notes')).toMatch(/^seeded\ntext=written\n(broken\n)+$/);
+  await laptop.paste(`${suggestionIn(all, 'snapshot restore')} --yes`);
   expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
 });
 

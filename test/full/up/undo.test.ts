@@ -12,6 +12,7 @@ const FAILED = 2;
 /** An external volume, which no snapshot has. Each run of the task appends its version to a file in it. */
 const OUTSIDE = 'covey-undo-outside';
 const TASK_LOG = `/var/lib/docker/volumes/${OUTSIDE}/_data/tasks`;
+const MAIL_LOG = `/var/lib/docker/volumes/${OUTSIDE}/_data/mail`;
 let laptop: Laptop;
 
 /** The site needs the table `notes`. A release with `BROKEN` runs that command, and exits. */
@@ -32,14 +33,17 @@ create table migrations (version text);
 create table mail (id text);
 create unlogged table sessions as select 'open' as state`;
 
-/** It prints a message once it is stored, as another worker would delete it at its source. */
-const WORKER = `while sleep 0.5; do psql -qAtc 'insert into mail values (gen_random_uuid()) returning id' 2> /dev/null; done`;
+/** It records a message outside the app once it is stored, as another worker would delete it at its source. */
+const WORKER = `while sleep 0.5; do psql -qAtc 'insert into mail values (gen_random_uuid()) returning id' >> /outside/mail; done`;
 
 interface Release {
   broken?: string;
   version?: number;
   migration?: string;
+  /** The task fails before or after it has written. */
+  taskFails?: 'before' | 'after';
   hasWorker?: boolean;
+  workerVersion?: number;
   volume?: string;
 }
 
@@ -47,7 +51,9 @@ function composeFile({
   broken = '',
   version = 1,
   migration = '',
+  taskFails,
   hasWorker,
+  workerVersion = 1,
   volume = 'data',
 }: Release): string {
   const image = 'postgres:17-covey-lab';
@@ -70,9 +76,10 @@ function composeFile({
     migrate: {
       ...client,
       entrypoint: [
-        'psql',
+        taskFails === 'before' ? 'false' : 'psql',
         ...['-c', `\\! echo ${version} >> /outside/tasks`, '-c', SCHEMA],
         ...['-c', `insert into migrations values ('${version}'); ${migration}`],
+        ...(taskFails ? ['-c', 'select 1/0'] : []),
       ],
       volumes: [`${OUTSIDE}:/outside`],
       depends_on: { db: { condition: 'service_healthy' } },
@@ -85,7 +92,13 @@ function composeFile({
       healthcheck: { test: 'test ! -e /node/sick', interval: '1s', retries: 2 },
       depends_on: { migrate: { condition: 'service_completed_successfully' } },
     },
-    ...(hasWorker && { worker: { ...client, entrypoint: ['sh', '-c', WORKER] } }),
+    ...(hasWorker && {
+      worker: {
+        ...client,
+        entrypoint: ['sh', '-c', WORKER, `${workerVersion}`],
+        volumes: [`${OUTSIDE}:/outside`],
+      },
+    }),
   };
   return JSON.stringify({ services, volumes: { [volume]: {}, [OUTSIDE]: { external: true } } });
 }
@@ -121,7 +134,7 @@ const restoreAsSuggested = (output: string) =>
   laptop.paste(`${suggestionIn(output, 'snapshot restore')} --yes`);
 
 async function lostMail(): Promise<string[]> {
-  const confirmed = linesOf(await must('node1', 'docker', 'logs', `${APP}-worker-1`));
+  const confirmed = linesOf(await must('node1', 'cat', MAIL_LOG));
   expect(confirmed).not.toEqual([]);
   const stored = await rowsOf('mail');
   return confirmed.filter((id) => !stored.includes(id));
@@ -138,6 +151,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await removeApp(APP);
+  await laptop.covey(APP, 'snapshot', 'remove', '--all', '--volume', `${APP}_data`, '--yes');
   await must('node1', 'rm', '-r', '/etc/undo-test');
   await must('node1', 'docker', 'volume', 'rm', OUTSIDE);
   await laptop.remove();
@@ -146,16 +160,23 @@ afterAll(async () => {
 describe('if only the database keeps running', () => {
   it('leaves it running if the failed release has written nothing', async () => {
     const started = await inspect('db', 'StartedAt');
-    const output = await fail({ broken: 'psql -c checkpoint' });
+    const output = await fail({ taskFails: 'before' });
     expect([await rowsOf('sessions'), await inspect('db', 'StartedAt')]).toEqual([['open'], started]);
-    expect(output).toContain('If this fails, covey restores the previous release and its data.');
+    expect(output).toContain(
+      'If this fails, covey restores the previous release, and its data unless a new service has started.',
+    );
     expect(output).toContain('found no change of the data');
   });
 
-  it('reverts a migration, and says what that has cost', async () => {
-    const output = await fail({ version: 2 });
+  it('reverts a failed migration if all services are replaced', async () => {
+    await fail({ version: 2, taskFails: 'after' }, '--force-recreate');
     expect(await rowsOf('migrations')).not.toContain('2');
-    expect(output).toContain('had run the task migrate (completed)');
+  });
+
+  it('reverts a failed migration, and says what that has cost', async () => {
+    const output = await fail({ version: 2, taskFails: 'after' });
+    expect(await rowsOf('migrations')).not.toContain('2');
+    expect(output).toContain('had run the task migrate (failed)');
     expect(output).toContain('UNLOGGED');
     await restoreAsSuggested(output);
     expect(await rowsOf('migrations')).toContain('2');
@@ -180,6 +201,33 @@ describe('if only the database keeps running', () => {
       (status) => status.trim() === 'unhealthy',
     );
     expect(await fail({})).toContain('The operation was undone.');
+  });
+});
+
+describe('if a worker is replaced', () => {
+  const hasWorker = true;
+  beforeAll(() => deploy({ hasWorker }).then(() => undefined));
+
+  it.for<[string, string[]]>([
+    ['some', []],
+    ['all', ['--force-recreate']],
+  ])('loses none of its writes if %s services are replaced', async ([, flags]) => {
+    const output = await fail({ hasWorker, workerVersion: 2, broken: 'sleep 3' }, ...flags);
+    expect(await lostMail()).toEqual([]);
+    expect(output).toContain('may have confirmed writes to other systems');
+  });
+
+  it('reports a problem until the data that it had to discard is deleted', async () => {
+    const release = { hasWorker, broken: 'sleep 3', migration: 'drop table notes' };
+    const output = await deploy(release, '--force-recreate');
+    expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
+    const [snapshot = ''] = /\S+@\+discarded/.exec(output) ?? [];
+    const problems = async () =>
+      JSON.parse((await laptop.attempt(APP, ['status', '--json'])).stdout).problems.join('\n');
+    await eventually(problems, (text) => text.includes(snapshot));
+    await laptop.covey(APP, 'snapshot', 'remove', snapshot, '--yes');
+    await eventually(problems, (text) => !text.includes(snapshot));
+    await must('node1', 'truncate', '--size=0', MAIL_LOG);
   });
 });
 
@@ -212,7 +260,7 @@ describe('if a worker keeps running', () => {
     expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
     expect(await rowsOf('migrations')).not.toContain('5');
     expect(output).toContain('because the previous release did not work on the newer data');
-    expect(suggestionIn(output, 'snapshot restore')).toContain('@+undone');
+    expect(suggestionIn(output, 'snapshot restore')).toContain('@+discarded');
   });
 });
 

@@ -1,8 +1,9 @@
 // The undo of a partial deploy on a real store. A service exits if its volume has the row `broken`.
 
 import { readFile, writeFile } from 'node:fs/promises';
-import { beforeEach, expect, it } from 'vitest';
-import { stopStep } from '../../../src/engine/actions/containers.ts';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { startStep, stopStep } from '../../../src/engine/actions/containers.ts';
+import { snapshotStep } from '../../../src/engine/actions/snapshots.ts';
 import { selectExpiredLabeledSnapshots } from '../../../src/volumes/labeled-retention.ts';
 import { pathOutsideStore, store, useStore } from '../../support/store-fixture.ts';
 import { container } from '../../unit/peer/reconcile/loop-fixture.ts';
@@ -80,7 +81,7 @@ it('restores all volumes together, and names the snapshots with the later writes
     ['before', 'before'],
     ['running', 'running'],
   ]);
-  const [saved = ''] = /kept@\S+@\+undone/.exec(remarks) ?? [];
+  const [saved = ''] = /kept@\S+@\+discarded/.exec(remarks) ?? [];
   expect(await readFile(`${store.snapshotPath(saved)}/row`, 'utf8')).toBe('confirmed');
 });
 
@@ -90,7 +91,7 @@ it('starts no kept worker on snapshots that do not help, because its writes woul
   const { remarks, started } = await undo(HELD);
   expect(started.filter((line) => line.startsWith('kept'))).toEqual(['kept: newest']);
   expect(await rows()).toEqual(['newest', 'broken']);
-  expect(remarks).toMatch(/writes of that attempt as kept@\S+@\+undone/);
+  expect(remarks).toMatch(/writes of that attempt as kept@\S+@\+discarded/);
 });
 
 it('leaves the services that work alone if no requests are held', async () => {
@@ -125,4 +126,47 @@ it('retains the snapshots that it names for two weeks', async () => {
   const all = await store.snapshots('kept');
   const expiredAfter = (days: number) => selectExpiredLabeledSnapshots(all, Date.now() + days * 86_400_000);
   expect([expiredAfter(13), expiredAfter(15)]).toEqual([[], [name]]);
+});
+
+describe('if no service has kept running', () => {
+  /** Undoes the `start` and `snapshot` steps, after the new release's container has reached `state`. */
+  async function undoStart(state: string, writes: object) {
+    const folder = pathOutsideStore('next');
+    let all = [container('shop-worker-1', 'shop', { service: 'worker', workingDir: folder, state })];
+    const engine = {
+      containers: async ({ volume }) => (volume ? [] : all),
+      stopContainer: async () => undefined,
+      removeContainer: async () => {
+        all = [];
+      },
+      volumes: async () => [],
+    };
+    const deps = { engine, store };
+    const start = {
+      folder,
+      project: 'shop',
+      newVolumes: [],
+      writes: { published: [], discarded: [], ...writes },
+    };
+    // An undo may be repeated once the containers are gone.
+    for (const _ of [1, 2]) await startStep.undo(deps, start, undefined, options);
+    const snapshot = { project: 'shop', keepsConfirmedWrites: 'snapshots' in writes };
+    await snapshotStep.undo(deps, snapshot, { snapshots }, options);
+    return (await store.snapshots('kept')).flatMap(({ mark }) => mark ?? []);
+  }
+
+  it('keeps the data if a new service has started', async () => {
+    expect(await undoStart('exited', { snapshots })).toEqual(['before-deploy']);
+    expect(await rows()).toEqual(['confirmed', 'broken']);
+  });
+
+  it('restores the data if no new service has started', async () => {
+    expect(await undoStart('created', { snapshots })).toEqual(['undone']);
+    expect(await rows()).toEqual(['before', 'before']);
+  });
+
+  it('marks the writes of a started service that it has to discard', async () => {
+    expect(await undoStart('exited', { discarded: SERVICES })).toEqual(['discarded']);
+    expect(await rows()).toEqual(['before', 'before']);
+  });
 });

@@ -1,4 +1,4 @@
-// The `stop` step of a partial deploy. Its undo starts the previous release. If the undo of the snapshot
+// The `stop` step of a deploy of an app with settings. Its undo starts the previous release. If the undo of the snapshot
 // has left the data as it is, that release gets the snapshot only if it does not work on the current data.
 
 import { z } from 'zod';
@@ -8,10 +8,11 @@ import { readPinnedModel } from '../../../docker/compose/release-files.ts';
 import { startConditionsOf } from '../../../docker/compose/start-conditions.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
-import { BEFORE_DEPLOY_LABEL, UNDONE_LABEL } from '../../../volumes/snapshot-name.ts';
+import { BEFORE_DEPLOY_LABEL, DISCARDED_LABEL } from '../../../volumes/snapshot-name.ts';
 import { isSnapshotOfCurrentVolume } from '../../../volumes/unchanged.ts';
 import { type StepResults, snapshotResult } from '../../results.ts';
 import type { ActionOptions } from '../action.ts';
+import { isCurrentDataKept } from '../confirmed-writes.ts';
 import { type HealthDeps, siteUpstreamsSchema, waitUntilUp } from '../health.ts';
 import { copyToSafetySnapshot } from '../last-state.ts';
 import {
@@ -33,7 +34,7 @@ import {
   sparedRemarks,
   writableVolumesOf,
 } from './kept-data.ts';
-import { partialStopSchema, restoreReplaced, stopReplaced } from './replacement.ts';
+import { partialStopSchema, stopReplaced } from './replacement.ts';
 import { buffersInMemory, isStore, readTransactionCounters } from './stores.ts';
 
 const names = z.array(z.string());
@@ -57,7 +58,17 @@ export const previousReleaseSchema = partialStopSchema.extend({
 });
 type PreviousRelease = z.output<typeof previousReleaseSchema> & { folder: string; project: string };
 
-type UndoDeps = Parameters<typeof restoreReplaced>[0] & VolumeDeps & HealthDeps;
+export type ReplacedServices = Pick<PreviousRelease, 'services' | 'restarts'>;
+
+interface UndoneRelease extends PreviousRelease {
+  faults: EarlierFaults;
+  /** Brings back the containers of `services`, and starts those of `restarts`. */
+  start(selected: ReplacedServices): Promise<void>;
+  /** No service has kept running. */
+  isWholeApp?: boolean;
+}
+
+type UndoDeps = VolumeDeps & HealthDeps;
 
 /** Stops the replaced services, and records what the undo has to know about the previous release. */
 export async function stopPreviousRelease(
@@ -90,8 +101,7 @@ export function withUndoInput<T extends z.output<typeof previousReleaseSchema>>(
 /** Starts the previous release again. Returns remarks that say what has happened to the data. */
 export async function restorePreviousRelease(
   deps: UndoDeps,
-  release: PreviousRelease,
-  faults: EarlierFaults,
+  release: UndoneRelease,
   options: ActionOptions,
 ): Promise<string[]> {
   const tasks = await findSkippedTasks(release.folder, release.tasks);
@@ -101,7 +111,7 @@ export async function restorePreviousRelease(
     services: release.services.filter(isNeeded),
     restarts: release.restarts.filter(isNeeded),
   };
-  const starter = createStarter(deps, withoutTasks, faults, options);
+  const starter = createStarter(deps, withoutTasks, options);
   const remarks = await startOnSuitableData(deps, release, starter, options);
   const skipped = tasks.filter((task) => release.restarts.includes(task));
   return [...remarks, ...skippedTaskRemarks(options.mandate.app, skipped)];
@@ -109,12 +119,13 @@ export async function restorePreviousRelease(
 
 async function startOnSuitableData(
   deps: UndoDeps,
-  release: PreviousRelease,
+  release: UndoneRelease,
   starter: Starter,
   options: ActionOptions,
 ): Promise<string[]> {
   const { snapshots = {}, keptData } = release.data ?? {};
-  const isRestored = keptData?.reachable.length === 0;
+  const hasKeptWriters = !release.isWholeApp && keptData?.reachable.length !== 0;
+  const isRestored = !hasKeptWriters && !(await isCurrentDataKept(deps.store, snapshots));
   if (isRestored || Object.keys(snapshots).length === 0) {
     await starter.start();
     return [];
@@ -125,7 +136,10 @@ async function startOnSuitableData(
     if (copy !== undefined) earlier.set(volume, copy);
   }
   const writers = keptData ? keptData.reachable.join(', ') : 'the services that kept running';
-  const kept = `did not restore the data, because ${writers} may have written to it. It still has any changes of the failed release`;
+  const cause = hasKeptWriters
+    ? `${writers} may have written to it`
+    : 'a service had started, and may have confirmed writes to other systems';
+  const kept = `did not restore the data, because ${cause}. It still has any changes of the failed release`;
   // A purge may have removed a snapshot if the undo was delayed.
   if (earlier.size < Object.keys(snapshots).length) {
     await starter.start();
@@ -161,15 +175,9 @@ interface Starter {
   keptServicesWork(): Promise<boolean>;
 }
 
-function createStarter(
-  deps: UndoDeps,
-  release: PreviousRelease,
-  faults: EarlierFaults,
-  options: ActionOptions,
-): Starter {
-  const { folder, project, services, restarts, sites = [], baseline } = release;
-  const start = (selected = restarts) =>
-    restoreReplaced(deps, { folder, project, faults }, { ...release, restarts: selected }, options);
+function createStarter(deps: UndoDeps, release: UndoneRelease, options: ActionOptions): Starter {
+  const { project, services, restarts, sites = [], baseline, faults } = release;
+  const start = (selected = restarts) => release.start({ services, restarts: selected });
   const kept = restarts.filter((service) => !services.includes(service));
   const target = { project, sites: sitesThatListened(sites, baseline), baseline, faults, kept };
   const waitFor = (only: string[]) => waitUntilUp(deps, { ...target, only, managesTraffic: true }, options);
@@ -231,7 +239,7 @@ async function fallBackToSnapshots(deps: UndoDeps, undo: Fallback, pending: stri
     await stopInDependencyOrder(engine, all.filter(stops), { signal });
     const saved = new Map<string, string>();
     for (const volume of volumes)
-      saved.set(volume, await store.snapshot(volume, { label: UNDONE_LABEL, signal }));
+      saved.set(volume, await store.snapshot(volume, { label: DISCARDED_LABEL, signal }));
     for (const [volume, name] of snapshots)
       if (volumes.includes(volume)) await store.restore(volume, name, { keep: false, signal });
     return saved;
@@ -274,7 +282,7 @@ async function findServicesToTry(
   return [...needed];
 }
 
-const RESUMED_REMARK = `replaced the data in an undo that was interrupted. The snapshots with the label \`+${BEFORE_DEPLOY_LABEL}\` have the data from before the deploy, and those with \`+${UNDONE_LABEL}\` the later writes`;
+const RESUMED_REMARK = `replaced the data in an undo that was interrupted. The snapshots with the label \`+${BEFORE_DEPLOY_LABEL}\` have the data from before the deploy, and those with \`+${DISCARDED_LABEL}\` the later writes`;
 
 /** Returns the containers that the fallback leaves running on their current data. */
 async function chooseUntouched(
@@ -283,6 +291,7 @@ async function chooseUntouched(
 ): Promise<Record<'kept' | 'buffering' | 'untouched', Container[]>> {
   const { project, services, restarts, data } = release;
   const only = restarts.filter((service) => !services.includes(service));
+  if (only.length === 0) return { kept: [], buffering: [], untouched: [] };
   const kept = await serviceContainers(engine, { project, only }, signal);
   // No requests are held, so a broken worker must cost the clients neither requests nor writes.
   const isRunning = kept.every(({ state }) => state === 'running');
