@@ -17,6 +17,7 @@ export interface TenantViewApp {
   readonly containers?: Readonly<Record<string, string>>;
   /** The app's settings. Like a request, they are text that the owner has supplied. */
   readonly settings?: unknown;
+  readonly isDurable?: boolean;
 }
 
 export interface TenantViewSource {

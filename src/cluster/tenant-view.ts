@@ -22,6 +22,7 @@ export function toTenantViewApp(app: ViewedApp): TenantViewApp {
     volumes,
     containers: ct,
     settings,
+    isDurable: Boolean(app.record.protection_goal?.durable),
   };
 }
 

@@ -58,12 +58,6 @@ export function durableCommand(): Command {
     );
 }
 
-/** Applies `--durable` or `--no-durable` after a deploy. An app with durable writes keeps its mode and its paths. */
-export async function applyDurableFlag(session: CliSession, app: string, isOn: boolean): Promise<void> {
-  if (Boolean((await loadSettings(session, app))?.durable) !== isOn)
-    await setDurable(session, { app, durable: isOn ? 'on' : 'off', wait: true });
-}
-
 async function setDurable(session: CliSession, request: SetFailoverRequest & { app: string }): Promise<void> {
   const { app, durable, planOnly } = request;
   await runOperationOnPeer(session, clusterMethods.SetFailover, request);

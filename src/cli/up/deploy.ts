@@ -4,12 +4,12 @@ import type { Plan__Output as Plan } from '../../generated/covey/v1/Plan.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { DURABLE_LIMITS_TEXT } from '../../lib/failover-texts.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { hasReason, readProgressWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import { assertPeerSupported } from '../../rpc/peer-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { applyDurableFlag } from '../apps/durable.ts';
 import { briefFailoverLines, failoverLines } from '../apps/failover-text.ts';
 import { type RehearsalFlags, rehearseAndConfirm } from '../apps/rehearsal.ts';
 import { FailedStartError } from '../containers/failed-start-hint.ts';
@@ -28,8 +28,6 @@ export interface UpOperationFlags extends ConfirmationOptions, RehearsalFlags {
   requestId?: string;
   /** False with `--no-start`. */
   start?: boolean;
-  /** Undefined keeps the app's setting. */
-  durable?: boolean;
 }
 
 export interface UpDeployOptions extends UpOperationFlags {
@@ -113,8 +111,7 @@ async function reviewAndDeploy(
     );
   if (outcome && !session.json)
     for (const line of imageVolumeLines(plan, stored ? undefined : planned?.plan, stored)) print(line);
-  if (options.durable !== undefined)
-    await applyDurableFlag(session, outcome?.app ?? request.app ?? '', options.durable);
+  if (request.durable === 'on' && !session.json && !isReviewed) print(DURABLE_LIMITS_TEXT);
   return true;
 }
 

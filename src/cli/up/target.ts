@@ -142,15 +142,16 @@ export async function confirmReplacement(
 
 /** Returns the placement fields of a request. `defaults` apply if no flag replaces them. */
 export function placementRequestOf(
-  { master, slave, failover }: Pick<UpFlags, 'master' | 'slave' | 'failover'>,
+  { master, slave, failover, durable }: Pick<UpFlags, 'master' | 'slave' | 'failover' | 'durable'>,
   defaults: { master?: string; slave?: string } = {},
-): Pick<UpRequest, 'master' | 'slave' | 'noSlave' | 'failover'> {
+): Pick<UpRequest, 'master' | 'slave' | 'noSlave' | 'failover' | 'durable'> {
   const unlessUsed = (node: string | undefined) => (node === master || node === slave ? undefined : node);
   return {
     master: master ?? unlessUsed(defaults.master) ?? '',
     slave: slave === false ? '' : (slave ?? unlessUsed(defaults.slave) ?? ''),
     noSlave: slave === false,
     failover: switchOf(failover),
+    durable: switchOf(durable),
   };
 }
 

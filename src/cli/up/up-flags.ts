@@ -7,6 +7,7 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   /** False with `--no-replica`. */
   slave?: string | false;
   failover?: boolean;
+  durable?: boolean;
   share?: string[];
   update?: boolean;
   forceRecreate?: boolean;

@@ -102,11 +102,11 @@ export function acceptedWarningsAfter(
   return { plan: acceptWarnings(planWarnings), upload: upload ?? [] };
 }
 
-type GoalRequest = Pick<UpRequest, 'slave' | 'noSlave' | 'failover'>;
+type GoalRequest = Pick<UpRequest, 'slave' | 'noSlave' | 'failover' | 'durable'>;
 
 /**
  * Returns the protection goal after an `Up` request. A new app gets one. An existing app without one
- * gets one only if the request sets `failover`. Errors: `invalid`.
+ * gets one only if the request sets `failover` or `durable`. Errors: `invalid`.
  */
 export function requestedGoal(
   request: GoalRequest,
@@ -114,17 +114,20 @@ export function requestedGoal(
   isClusterTooSmall: boolean,
 ): StoredProtectionGoal | undefined {
   const { failover, noSlave } = request;
+  // An app with durable writes keeps its mode and its paths.
+  const durable =
+    request.durable === (record?.protection_goal?.durable ? 'on' : 'off') ? '' : request.durable;
   if (!record)
     return changeProtectionGoal(
       {},
-      { failover: failover || 'on', rebuild: noSlave ? 'off' : 'on' },
+      { failover: failover || 'on', rebuild: noSlave ? 'off' : 'on', durable },
       isClusterTooSmall,
     );
   const goal = goalAfterSlaveChoice(record, request);
-  if (!failover) return goal;
+  if (!failover && !durable) return goal;
   return changeProtectionGoal(
     { ...record, protection_goal: goal },
-    { failover, rebuild: noSlave ? 'off' : '' },
+    { failover, rebuild: noSlave ? 'off' : '', durable },
     isClusterTooSmall,
   );
 }

@@ -96,6 +96,7 @@ const ALLOWED_FIELDS: readonly (keyof UpRequest)[] = [
   'unpublish',
   'ignoreLabels',
   'startFirst',
+  'durable',
 ];
 
 /**
@@ -112,8 +113,10 @@ function admitUp(request: UpRequest, caller: DeployTokenCaller): UpRequest {
   const paths = request.paths.filter(({ inferred }) => !inferred);
   if (!isDeepStrictEqual(changeSettings(current, { ...request, source: null, paths }), current))
     throw deployTokenError(caller.app.name, 'change its domains, paths, ports or other settings');
+  if (request.durable && request.durable !== (caller.app.isDurable ? 'on' : 'off'))
+    throw deployTokenError(caller.app.name, 'turn durable writes on or off');
   // Without nodes, the request cannot move the app back after a concurrent failover.
-  return { ...request, source, master: '', slave: '' };
+  return { ...request, source, master: '', slave: '', durable: '' };
 }
 
 /** The nodes have credentials for other repositories too, so the stored URL is used. */

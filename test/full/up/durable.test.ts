@@ -117,6 +117,7 @@ it('replicates each write long before the interval has passed, and retains few o
 it('turns durable writes on without a restart, and then confirms a write only after the slave has it', async () => {
   const container = () => project.covey('exec', APP, 'web', '--', 'hostname');
   const before = await container();
+  expect(await project.covey('up', '--durable', '--plan')).toContain('turn durable writes on');
   expect(await project.covey('up', '--durable', '--yes')).toContain('do not cover background jobs');
   expect(await container()).toBe(before);
   await waitUntilActive();

@@ -63,6 +63,14 @@ test('Up gives a goal to a new app, and to an existing one only on request', () 
   expect(requestedGoal({ ...request, failover: 'on' }, recordWith({}), false)).toMatchObject(ON);
 });
 
+test('Up commits durable writes with the deploy, and keeps their mode', () => {
+  const request = { slave: '', noSlave: false, failover: '', durable: 'on' };
+  const strict = recordWith({ protection_goal: { ...ON, durable: { strict: true, paths: [], except: [] } } });
+  expect(requestedGoal(request, undefined, false)?.durable?.strict).toBe(false);
+  expect(requestedGoal(request, strict, false)?.durable?.strict).toBe(true);
+  expect(requestedGoal({ ...request, durable: 'off' }, strict, false)?.durable).toBeUndefined();
+});
+
 test.each([
   [{}, ''],
   [{ protection_goal: ON }, 'n2'],

@@ -235,7 +235,14 @@ async function planChange(
   const images = releases.find((each) => each.record.deploy_id === old.deploy_id)?.images;
   const { deployRoot, insecure } = deps;
   const steps = createPlanBuilder(deps.node);
-  steps.seal(slave ? `record ${slave} as the replica` : 'record that the app has no replica');
+  const isDurable = Boolean(record.protection_goal?.durable);
+  const durability =
+    isDurable === Boolean(old.protection_goal?.durable)
+      ? ''
+      : `, and turn durable writes ${isDurable ? 'on' : 'off'}`;
+  steps.seal(
+    `${slave ? `record ${slave} as the replica` : 'record that the app has no replica'}${durability}`,
+  );
   // A rebuild releases the lock at once, because the lock of a lost master delays its failover.
   if (caller) steps.acknowledge();
   return {

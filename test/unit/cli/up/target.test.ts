@@ -34,7 +34,11 @@ it.each([
   [{ master: 'n2' }, { master: 'n2', slave: '', noSlave: false }],
   [{ slave: false as const }, { master: 'n1', slave: '', noSlave: true }],
 ])('the flags %j take precedence over the nodes in x-covey', (flags, expected) => {
-  expect(placementRequestOf(flags, { master: 'n1', slave: 'n2' })).toEqual({ ...expected, failover: '' });
+  expect(placementRequestOf(flags, { master: 'n1', slave: 'n2' })).toEqual({
+    ...expected,
+    failover: '',
+    durable: '',
+  });
 });
 
 describe('after a rename', () => {

@@ -113,6 +113,7 @@ test.each([
   { slave: 'n3' },
   { noSlave: true },
   { failover: 'off' },
+  { durable: 'on' },
   { noStart: true },
   { adopt: true },
   { import: { source: 'root@old:/srv' } },
