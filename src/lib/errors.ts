@@ -25,6 +25,7 @@ export const ERROR_REASONS = [
   'template-ambiguous',
   'copy-incomplete',
   'rehearsal-failed',
+  'copy-differs',
   'repository-denied',
   'no-response',
   'access-widened',

@@ -18,6 +18,7 @@ const PLAIN_BUILD = {
 };
 const REMOVE = { deny: 'Remove it.' };
 
+const FIXED_ADDRESS = { omit: 'the live app has that address' } as const;
 export const HOST_ACCESS = { reject: 'gives access to the node or to other containers' };
 const SHARED = { reject: 'runs outside the preview and is shared with the live app' };
 const LIVE_DATA = { reject: 'may fetch live data' };
@@ -111,7 +112,7 @@ const SERVICE = {
   labels: { tenant: 'check', template: 'check', copy: 'check', traits: ['not-temporary'] },
   links: { tenant: 'check', template: 'allow', copy: 'keep', traits: ['filters-catalog', 'readable'] },
   logging: { tenant: 'check', template: 'check', copy: 'check' },
-  mac_address: { tenant: REMOVE, template: 'allow', copy: 'omit', traits: ['not-one-off'] },
+  mac_address: { tenant: REMOVE, template: 'allow', copy: FIXED_ADDRESS, traits: ['not-one-off'] },
   mem_limit: { tenant: 'check', template: 'allow', copy: 'keep', traits: ['readable'] },
   mem_reservation: { tenant: 'allow', template: 'allow', copy: 'keep', traits: ['readable'] },
   mem_swappiness: { tenant: OTHER_LIMITS, template: 'allow', copy: 'keep' },
@@ -237,13 +238,13 @@ const HEALTHCHECK = {
 /** Tenants get no fixed addresses: on a shared network, one could be another container's. */
 const NETWORK_ATTACHMENT = {
   aliases: { tenant: 'check', copy: 'keep', traits: ['not-one-off'] },
-  driver_opts: { tenant: 'unlisted', copy: 'omit' },
+  driver_opts: { tenant: 'unlisted', copy: { omit: 'its network is a plain bridge' } },
   gw_priority: { tenant: 'allow', copy: 'keep', engine: { version: '28', api: 48 } },
   interface_name: { tenant: 'unlisted', copy: 'keep', engine: { version: '28.1', api: 49 } },
-  ipv4_address: { tenant: 'unlisted', copy: 'omit', traits: ['not-one-off'] },
-  ipv6_address: { tenant: 'unlisted', copy: 'omit', traits: ['not-one-off'] },
-  link_local_ips: { tenant: 'unlisted', copy: 'omit', traits: ['not-one-off'] },
-  mac_address: { tenant: 'unlisted', copy: 'omit', traits: ['not-one-off'] },
+  ipv4_address: { tenant: 'unlisted', copy: FIXED_ADDRESS, traits: ['not-one-off'] },
+  ipv6_address: { tenant: 'unlisted', copy: FIXED_ADDRESS, traits: ['not-one-off'] },
+  link_local_ips: { tenant: 'unlisted', copy: FIXED_ADDRESS, traits: ['not-one-off'] },
+  mac_address: { tenant: 'unlisted', copy: FIXED_ADDRESS, traits: ['not-one-off'] },
   priority: { tenant: 'allow', copy: 'keep' },
 } as const satisfies Rows;
 

@@ -5,6 +5,7 @@ import { allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
 import { asObject } from '../../lib/json.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { retainedImageId, retainedImageName } from '../images/image-name.ts';
 import {
   NO_EXTERNAL_DNS,
@@ -60,6 +61,8 @@ export interface IsolatedCopy {
   secrets: SecretFile[];
   /** Host paths that the app uses. No backup or replica contains them, so they are empty in the copy. */
   missing: string[];
+  /** The compose keys that the copy runs without, such as `services.db.mac_address`. */
+  omitted: string[];
 }
 
 /**
@@ -101,13 +104,10 @@ export function createIsolatedCopy(
     );
   const onMissing = (path: string) => missing.add(path);
   const rule = isolatedServiceRule({ dir: paths.release.original, written: [], mapPath, onMissing });
+  const warnings: Problem[] = [];
   const entries = Object.entries(services).map(([name, declared]) => {
-    const isolated = rule(declared, {
-      use: 'copy',
-      path: name,
-      warnings: [],
-      refusals: [],
-    }) as ProjectService;
+    const context = { use: 'copy' as const, path: `services.${name}`, warnings, refusals: [] };
+    const isolated = rule(declared, context) as ProjectService;
     if (stoppedServices.includes(name)) isolated.scale = 0;
     // The app may connect to these container names. They become aliases, because the live app's
     // containers may have the names on this node.
@@ -134,6 +134,10 @@ export function createIsolatedCopy(
     images,
     secrets: requiredSecretFiles(pinned).map((each) => ({ ...each, path: mapPath(each.path) ?? each.path })),
     missing: [...missing].sort(),
+    // The program cannot notice another log driver.
+    omitted: warnings.flatMap(({ reason, subject = '' }) =>
+      reason === 'preview-key-omitted' && !subject.endsWith('.logging') ? subject : [],
+    ),
   };
 }
 

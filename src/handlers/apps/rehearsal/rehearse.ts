@@ -130,10 +130,10 @@ function usualStopMs(history: readonly PastOperation[]): number {
   return Math.max(0, held - startup);
 }
 
-/** The copy fails with `failed` only because of the release. Other codes mean that it could not be tested. */
+/** Other errors than a failure of a faithful copy mean that the release could not be tested. */
 function explainFailure(app: string, thrown: unknown): unknown {
-  const { code, message, hint } = asCoveyError(thrown);
-  if (code !== 'failed') return thrown;
+  const { code, reason, message, hint } = asCoveyError(thrown);
+  if (code !== 'failed' || reason === 'copy-differs') return thrown;
   return new CoveyError(code, `The new release of ${app} failed the rehearsal. ${message}`, {
     cause: thrown,
     reason: 'rehearsal-failed',

@@ -141,11 +141,16 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     );
     report('load', contents.summary);
     report('start', '');
-    const { releaseDir, warnings, allowedHosts, redact } = await prepareCopy(deps, source, contents, {
-      workDir,
-      put,
-      signal,
-    });
+    const { releaseDir, warnings, lacking, allowedHosts, redact } = await prepareCopy(
+      deps,
+      source,
+      contents,
+      {
+        workDir,
+        put,
+        signal,
+      },
+    );
     try {
       const onLine = (line: string) => report('start', redact(line));
       const hookStartedAt = performance.now();
@@ -193,7 +198,10 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       const naming = message.includes(`${COPY_PROJECT}-`)
         ? `Containers named ${COPY_PROJECT}-* belong to the isolated copy that the ${source.term} started. `
         : '';
-      throw new CoveyError(code, redact(message), { hint: naming + source.hints.response });
+      const hint = naming + source.hints.response;
+      if (lacking.length === 0) throw new CoveyError(code, redact(message), { hint });
+      const difference = `The copy ran without ${lacking.join(', ')}, which may be why it failed.`;
+      throw new CoveyError(code, redact(`${difference} ${message}`), { hint, reason: 'copy-differs' });
     }
   }
 

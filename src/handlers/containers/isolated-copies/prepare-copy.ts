@@ -27,6 +27,7 @@ import { updateStoredConfigs } from '../../../docker/stored-configs.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
 import {
   type NodeSecretFiles,
   parseVariableSet,
@@ -44,6 +45,8 @@ export interface PrepareCopyDeps {
 interface PreparedCopy {
   releaseDir: string;
   warnings: Problem[];
+  /** The parts of the app that the copy runs without, as phrases. */
+  lacking: string[];
   /** The external hosts that the copy can reach, as the compose file lists them. */
   allowedHosts: string[];
   /** Removes the values of the app's variables from the output of compose and of the containers. */
@@ -112,10 +115,22 @@ export async function prepareCopy(
   return {
     releaseDir,
     allowedHosts: allowsHosts ? allowedHostEntriesOf(model) : [],
-    warnings: [...copy.missing.map(source.missingPathWarning), ...edited],
+    warnings: [
+      ...copy.missing.map(source.missingPathWarning),
+      ...copy.omitted.map(omittedKeyWarning),
+      ...edited,
+    ],
+    lacking: [
+      ...copy.omitted.map((key) => `\`${key}\``),
+      ...copy.missing.map((path) => `the host path ${path}`),
+      ...new Set(record.links?.map((link) => `the link to ${link.app}`)),
+    ],
     redact: createValueRedactor(variables?.variables ?? [], [app, COPY_PROJECT, ...Object.keys(record.ct)]),
   };
 }
+
+const omittedKeyWarning = (key: string): Problem =>
+  createWarning('preview-key-omitted', { subject: key, message: `The copy runs without \`${key}\`.` });
 
 /**
  * Returns the variables of a copy's release, or undefined if it has none.
