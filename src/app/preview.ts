@@ -16,7 +16,7 @@ export const previewSchema = z.looseObject({
   hosts: z.record(z.string(), z.string()),
   /** When the preview is destroyed automatically, in unix milliseconds. 0 means never. */
   until: z.number(),
-  /** If true, the preview has no outbound network. It needs `OFFLINE_PREVIEW_CAPABILITY` on all nodes. */
+  /** If true, the preview has no outbound network. */
   offline: z.boolean().optional(),
   /** For a kept rehearsal: its ID. The preview has the original's secrets, and its release never changes. */
   rehearsal: z.string().optional(),
@@ -45,14 +45,14 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
  * Describes a preview of `source` for another branch of its repository, an upload or a rehearsal.
  * @param source.labels the labels of the app's other previews
  * @param options.label if empty, the existing label, or one derived from the branch
- * @param options.offline if false, a preview that is offline stays so
+ * @param options.online if true, a new preview has an outbound network
  * @throws CoveyError `invalid`, or `refused` if the branch already has an app that is not a
  * preview, or if the copy would be mistaken for more members of the app's quorum
  */
 export function describePreview(
   source: { name: string; record: RecordFields; labels?: readonly string[] },
   target: { name: string; repoUrl: string; branch: string; record: RecordFields | undefined },
-  options: { label: string; until: number; upload?: string; rehearsalId?: string; offline?: boolean },
+  options: { label: string; until: number; upload?: string; rehearsalId?: string; online?: boolean },
   now: number,
 ): PreviewSettings {
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
@@ -94,7 +94,12 @@ export function describePreview(
     );
   if (options.until !== 0 && options.until <= now)
     throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
-  const offline = (options.offline || rehearsal || target.record?.trial?.offline) && { offline: true };
+  const existing = target.record?.trial;
+  if (options.online && (existing?.offline || rehearsal))
+    throw new CoveyError('refused', `${target.name} has no outbound network, and that cannot change.`, {
+      hint: `Remove it with \`covey app destroy ${target.name}\`, and create a preview with \`--online\`.`,
+    });
+  const offline = (rehearsal || (existing ? existing.offline : !options.online)) && { offline: true };
   return {
     of: source.name,
     label,

@@ -146,7 +146,7 @@ export const WARNING_REASONS = {
     'drill-request-failed',
   ],
   lifecycle: ['app-stops', 'stays-stopped', 'already-stopped', 'already-running'],
-  preview: ['preview-key-omitted', 'preview-mount-replaced', 'preview-public'],
+  preview: ['preview-offline', 'preview-key-omitted', 'preview-mount-replaced', 'preview-public'],
   backup: [
     'backup-sent-by-master',
     'backup-lacks-release',

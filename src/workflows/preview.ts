@@ -50,6 +50,8 @@ export interface PreviewSpec {
   /** If false, a new preview starts with empty volumes. */
   data: boolean;
   wait: boolean;
+  /** If true, a new preview has an outbound network. */
+  online?: boolean;
   /** Who may open the preview, as in `Trial`. If absent, the peer applies the default. */
   protection?: { access: string; password: string };
 }
@@ -75,6 +77,7 @@ export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Pro
       label,
       until,
       copyData: startsOnCopy,
+      online: spec.online ?? false,
       ...protection,
       ...files,
     },

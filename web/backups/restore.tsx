@@ -7,7 +7,7 @@ import { appTitleOf, formatDateTime } from '../format.ts';
 import { t } from '../i18n.ts';
 import { appNameError } from '../new-app/app-name.ts';
 import { OperationDialog } from '../operations/operation-dialog.tsx';
-import { SelectField, TextField } from '../ui/fields.tsx';
+import { Checkbox, SelectField, TextField } from '../ui/fields.tsx';
 
 interface Props {
   backup: Backup;
@@ -78,19 +78,20 @@ function CopyDialog({ backup, onClose }: Props) {
   const source = backup.app;
   const { apps } = useUi().cluster;
   const [app, setApp] = useState('');
+  const [online, setOnline] = useState(false);
   const { request, flags, nodeField } = useRestoreOptions(backup);
   // With the name of an existing app, the same call would replace that app's data.
   const error = appNameError(app, [...apps, { name: source }]);
   const call = {
     method: 'RestoreInto',
-    request: { app, source, ...request },
-    command: ['backup', 'restore', app, '--from', source, ...flags],
+    request: { app, source, online, ...request },
+    command: ['backup', 'restore', app, '--from', source, ...(online ? ['--online'] : []), ...flags],
   };
   return (
     <OperationDialog
       title={t('Restore into a new app')}
       description={t(
-        'Starts a copy of {} from the backup of {}. The copy has the same secrets, so it can reach the same external services.',
+        'Starts a copy of {} from the backup of {}, as a preview without an outbound network.',
         appTitleOf({ name: source }),
         formatDateTime(backup.at),
       )}
@@ -104,6 +105,11 @@ function CopyDialog({ backup, onClose }: Props) {
         error={error}
         value={app}
         onChange={setApp}
+      />
+      <Checkbox
+        label={t('Create an ordinary app, which reaches external services with the same secrets')}
+        value={online}
+        onChange={setOnline}
       />
       {nodeField}
     </OperationDialog>

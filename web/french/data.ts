@@ -24,8 +24,10 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'Deploys the app again from the backup of {}, with its data and secrets.':
     'Redéploie l’application à partir de la sauvegarde du {}, avec ses données et ses secrets.',
   'At most 40 lower-case letters, digits and hyphens.': 'Au plus 40 lettres minuscules, chiffres et tirets.',
-  'Starts a copy of {} from the backup of {}. The copy has the same secrets, so it can reach the same external services.':
-    'Démarre une copie de {} à partir de la sauvegarde du {}. La copie a les mêmes secrets et peut donc accéder aux mêmes services externes.',
+  'Starts a copy of {} from the backup of {}, as a preview without an outbound network.':
+    'Démarre une copie de {} à partir de la sauvegarde du {}, sous forme de prévisualisation sans réseau sortant.',
+  'Create an ordinary app, which reaches external services with the same secrets':
+    'Créer une application ordinaire, qui accède aux services externes avec les mêmes secrets',
   'Name of the new app': 'Nom de la nouvelle application',
   'The backup schedule is saved.': 'La planification des sauvegardes est enregistrée.',
   'Schedule and retention': 'Planification et rétention',

@@ -30,6 +30,9 @@ changes. If the app has branches, start the path with ./, ../ or /.
 A preview requires covey's sign-in if \`covey up\` created the app, or if the app
 has a protected site. Other previews are public, unless you protect them.
 
+A preview has no outbound network, except to the hosts that its compose file
+lists in x-covey.rehearsal.allow-hosts.
+
 covey removes the preview and its data when it expires or its branch is deleted.
 To change its lifetime, run the command again.
 
@@ -47,6 +50,7 @@ const DIRECTORY_LABEL = 'preview';
 
 interface Options extends SiteAccessFlags {
   public?: boolean;
+  online?: boolean;
   name?: string;
   for: string;
   master?: string;
@@ -74,6 +78,7 @@ export function preview(): Command {
       '--master <node>',
       "run the preview on this node (default: the app's replica, or its master if it has no replica)",
     )
+    .option('--online', 'let a new preview reach the internet, so that it can send mail and take messages')
     .option('--no-data', "start with empty volumes instead of a copy of the app's data")
     .option('--wait', 'wait if another operation has locked the app or the preview, instead of failing')
     .addHelpText('after', help)
@@ -103,6 +108,7 @@ export function preview(): Command {
           master: options.master,
           isNew: !existing,
           data: options.data,
+          online: options.online ?? false,
           wait: options.wait ?? false,
           protection,
         };

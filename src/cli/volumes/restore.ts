@@ -16,6 +16,7 @@ interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Confir
   all?: boolean;
   consul?: boolean;
   from?: string;
+  online?: boolean;
   overwrite?: boolean;
   at?: string;
   master?: string;
@@ -50,7 +51,8 @@ VOLUME@TIME@+before-restore. A removed app is also deployed again.
 
 With \`--from\`, the data comes from the backup of another app. Volumes are
 matched by their key or data path. If the app does not exist yet, covey creates
-it from that backup.
+it from that backup, as a preview without an outbound network. With \`--online\`,
+it is an ordinary app that acts with the credentials of the other one.
 
 Examples:
   covey backup restore shop --at 2026-03-01
@@ -74,6 +76,7 @@ export function backupRestoreCommand(): Command {
     .argument('[app]', `${APP_HELP}; it may be a removed app`)
     .addOption(new Option('--from-backup').default(true).hideHelp());
   for (const option of [...backupOptions(), openOption()]) command.addOption(option);
+  command.option('--online', 'with `--from`, create an ordinary app instead of an offline preview');
   return addRestoreOptions(command).addHelpText('after', backupHelp).action(restore);
 }
 
@@ -132,6 +135,7 @@ async function restore(app: string | undefined, options: Options, command: Comma
       return command.error('error: `--from` requires an app and cannot be used with `--to`');
     return await runRestoreInto(command, { app, from }, options);
   }
+  if (options.online) command.error('error: `--online` requires `--from`');
   if (consul) return await runClusterRestore(command, options);
   if (all) return await restoreAllApps(command, options);
   // The name of a removed app must not select a deployed app of the same repository.
@@ -166,12 +170,24 @@ async function runRestoreInto(
     volume = [],
     snapshot = [],
     open = [],
+    online = false,
   } = flags;
   const request = async (session: CliSession) => {
     const lookup = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
     const source = await resolveAppName(from, session, lookup);
     const target = await resolveTarget(app, source, session);
-    return { app: target, source, volumes: volume, snapshots: snapshot, at, fromBackup, master, wait, open };
+    return {
+      app: target,
+      source,
+      volumes: volume,
+      snapshots: snapshot,
+      at,
+      fromBackup,
+      master,
+      wait,
+      open,
+      online,
+    };
   };
   await runOperationCommand(command, clusterMethods.RestoreInto, request, {
     ...flags,

@@ -237,11 +237,18 @@ export async function checkPreview(options: {
     ),
     ...(await scriptsUsing(releaseDir, notes.liveNames)),
   ];
-  if (refusals.length === 0) return notes.warnings;
+  if (refusals.length === 0)
+    return [...(preview.offline && !preview.isRehearsal ? [offlineWarning()] : []), ...notes.warnings];
   throw new CoveyError('refused', `The preview could reach live data: ${refusals.join('; ')}.`, {
     hint: 'Remove or change these settings in the branch, and address services by their service names. A variable without a value can be set for the preview alone with `covey secret set REPO NAME --branch BRANCH`.',
   });
 }
+
+const offlineWarning = (): Problem =>
+  createWarning('preview-offline', {
+    message: 'The preview has no outbound network, so it fails if it needs an external service to start.',
+    fix: 'List such hosts in `x-covey.rehearsal.allow-hosts`, or create the preview with `--online`.',
+  });
 
 /** These scripts run on the node, where `docker exec NAME` finds the live app's container. */
 async function scriptsUsing(releaseDir: string, liveNames: readonly string[]): Promise<string[]> {

@@ -19,7 +19,7 @@ import { createWarning, readWarnings, warningProgress } from '../../lib/warnings
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/index.ts';
-import { missingAddressListWarnings, restoredAccess } from '../routes/index.ts';
+import { missingAddressListWarnings, previewProtection, restoredAccess } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
@@ -28,7 +28,7 @@ import { describeRestoredApp, originFieldsOf, restoredLinksOf } from './restored
 type MissingAppRequest = Pick<
   RestoreRequest__Output,
   'app' | 'to' | 'volumes' | 'master' | 'wait' | 'planOnly' | 'open'
->;
+> & { online?: boolean };
 
 /**
  * Creates an app as a first deploy of the contents of a backup. The backup is the app's own, or that
@@ -41,6 +41,7 @@ export async function createAppFromBackup(
 ): Promise<void> {
   const { app, planOnly } = request;
   const isCopy = backup.app !== app;
+  const isOffline = isCopy && !request.online;
   const hasOtherName = savedNameOf(backup) !== app;
   assertComplete(request, isCopy);
   const pairs = backupVolumesIn(backup, app);
@@ -94,6 +95,7 @@ export async function createAppFromBackup(
             record,
             records,
             defaultHost,
+            isOffline,
           });
           const linked = restoredLinksOf({ app, backup, record, records });
           warn([
@@ -104,12 +106,15 @@ export async function createAppFromBackup(
           const original =
             records.readable.find(({ name }) => name === backup.app)?.record ??
             (await loadDestroyedRecord(deps, backup.app, record, operation.signal));
+          const access = restoredAccess(record, original, hasOtherName);
+          const rules = { original: { name: backup.app, record: access.original.record }, existing };
           return {
             ...described,
-            ...restoredAccess(record, original, hasOtherName),
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
+            ...(isOffline
+              ? { ...(await previewProtection(operation, { access: '', password: '' }, rules)), slave: '' }
+              : { ...access, goal: record.protection_goal }),
             links: linked.links,
-            goal: record.protection_goal,
             images: backupImages,
             // A copy is made in order to run, whatever the state of the original was.
             stopped: isCopy ? undefined : record.stopped,

@@ -9,6 +9,7 @@ import {
   projectOf,
 } from '../../app/identity.ts';
 import { periodsUntil } from '../../app/lifetime.ts';
+import { type PreviewSettings, prefixedHosts } from '../../app/preview.ts';
 import { isPushedRepo } from '../../app/pushed.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { withDefaultDomain } from '../../app/settings/change.ts';
@@ -34,11 +35,14 @@ interface RestoredAppInput {
   records: AppRecords;
   /** The app's host under the base domain, if there is one. */
   defaultHost: string | undefined;
+  /** The copy is a preview without an outbound network. */
+  isOffline?: boolean;
 }
 
 interface RestoredApp {
   identity: Identity;
   settings: AppSettings | null;
+  preview?: PreviewSettings;
   warnings: Problem[];
 }
 
@@ -65,12 +69,27 @@ export function describeRestoredApp(input: RestoredAppInput): RestoredApp {
     );
   const { repo: repoUrl, branch, settings } = identifyingSource(input);
   const identity = { name: app, project: projectOf(app), repoUrl, branch };
+  if (input.isOffline) return { identity, settings, preview: offlinePreviewOf(input), warnings: [] };
   const isUnchanged = backup.app === app && savedNameOf(backup) === app;
   if (isUnchanged || !settings || settings.data_only) return { identity, settings, warnings: [] };
   const addressed = withoutTakenAddresses(input, settings);
   const original = { name: backup.app, record };
   const copy = withSeparateStorage({ name: app, ...addressed }, original, input.records.readable);
   return { identity, settings: copy.settings, warnings: [...addressed.warnings, ...copy.warnings] };
+}
+
+/** @throws CoveyError `refused` if the preview would belong to a tenant */
+function offlinePreviewOf({ app, backup, record, records }: RestoredAppInput): PreviewSettings {
+  const { owner } = records.readable.find(({ name }) => name === backup.app)?.record ?? {};
+  if (owner)
+    throw new CoveyError(
+      'refused',
+      `The name ${backup.app} now belongs to the tenant ${owner}, who would own a preview of it.`,
+      {
+        hint: 'Restore the backup as an ordinary app, with `--online`.',
+      },
+    );
+  return { of: backup.app, label: app, hosts: prefixedHosts(record.domains, app), until: 0, offline: true };
 }
 
 /** Returns the fields of the new record that describe the app's past, and which no release sets. */

@@ -80,7 +80,7 @@ describe('a renamed app', () => {
   });
 
   it('is copied from that backup to a new app, with its variables and without its domain', async () => {
-    await covey('backup', 'restore', COPY, '--from', NEW, '--yes');
+    await covey('backup', 'restore', COPY, '--from', NEW, '--online', '--yes');
     expect(await inApp(COPY, 'cat /data/notes; echo "$DATABASE_URL"')).toBe(
       'text=first\ntext=second\npostgres://notes:of-the-notes@db/notes\n',
     );

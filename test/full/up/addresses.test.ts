@@ -238,7 +238,7 @@ it('retains the rules in a rename and in a restore from a backup, and keeps a co
   await removeApp(APP);
   const restore = (...args: string[]) => must(slave, 'covey', 'backup', 'restore', ...args, '--yes');
   // The original's hosts and ports are free, so the copy may get them.
-  expect(await countLeaksDuring(() => restore('fencedcopy', '--from', APP))).toBe(0);
+  expect(await countLeaksDuring(() => restore('fencedcopy', '--from', APP, '--online'))).toBe(0);
   await removeApp('fencedcopy');
   expect(await countLeaksDuring(() => restore(APP))).toBe(0);
   await expectOnlyOffice();

@@ -117,7 +117,7 @@ async function createBackup(): Promise<void> {
 it('opens no port for a copy from a backup', async () => {
   await createBackup();
   onTestFinished(() => removeApp('gatedcopy'), 120_000);
-  await must('node2', 'covey', 'backup', 'restore', 'gatedcopy', '--from', APP, '--yes');
+  await must('node2', 'covey', 'backup', 'restore', 'gatedcopy', '--from', APP, '--online', '--yes');
   expect(await record('gatedcopy')).toMatchObject({ master: 'node2' });
   expect(await nodesWithOpen(WEB_PORT)).toEqual([]);
 });

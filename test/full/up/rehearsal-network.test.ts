@@ -4,7 +4,7 @@ import * as lab from '../../../lab/lab.ts';
 import { images, names } from '../../../lab/settings.ts';
 import { projectOf } from '../../../src/app/identity.ts';
 import { waitForPeer } from '../../e2e/peer-settings.ts';
-import { eventually, must } from '../../e2e/support.ts';
+import { eventually, must, runOn } from '../../e2e/support.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'caller';
@@ -30,7 +30,7 @@ Promise.all(targets.map(async ([name, target]) => ((await reaches(target)) ? nam
   require('node:http').createServer((_, response) => response.end(page)).listen(8000);
 });`;
 
-async function writeProject(allowed: string[], variables: object = {}): Promise<void> {
+async function writeProject(allowed: string[], variables: object = {}, keys: object = {}): Promise<void> {
   const targets = {
     web: `${OUTSIDE}:80`,
     ssh: `${OUTSIDE}:22`,
@@ -44,6 +44,7 @@ async function writeProject(allowed: string[], variables: object = {}): Promise<
     restart: 'unless-stopped',
     volumes: ['./server.cjs:/app/server.cjs:ro', 'data:/data'],
     environment: { TARGETS: JSON.stringify(targets), ...variables },
+    ...keys,
   };
   const project = {
     services: { web },
@@ -64,6 +65,54 @@ it('a release that needs a host fails the rehearsal, and the hint names the sett
   const { exitCode, all } = await attempt('up', '--rehearse');
   expect(exitCode).toBe(2);
   expect(all).toMatch(/no license.*x-covey\.rehearsal\.allow-hosts/s);
+});
+
+it('a failed rehearsal names the key that the copy lacks, and does not blame the release', async () => {
+  await writeProject([], { NEEDS: 'web' }, { mac_address: '02:00:00:00:00:07' });
+  const { all } = await attempt('up', '--rehearse');
+  expect(all).toContain('The copy ran without `services.web.mac_address`');
+  expect(all).not.toContain('failed the rehearsal');
+});
+
+/** Returns what a new container of a copy prints, and destroys the copy. */
+async function reachedBy(copy: string): Promise<string> {
+  const script = "fetch('http://127.0.0.1:8000').then((page) => page.text()).then(console.log)";
+  const page = await covey('exec', copy, 'web', '--', 'node', '-e', script);
+  await covey('app', 'destroy', copy, '--yes', '--wait');
+  return /reached: ([^<]*)/.exec(page)?.[1] ?? page;
+}
+
+it('a preview reaches nothing outside, unless it is online', async () => {
+  // An online preview must not name a node.
+  await writeProject([], { TARGETS: JSON.stringify({ web: `${OUTSIDE}:80` }) });
+  expect(await covey('app', 'preview', APP, '.')).toContain('no outbound network');
+  expect(await reachedBy(`${APP}_preview`)).toBe('');
+  await covey('app', 'preview', APP, '.', '--online');
+  expect(await reachedBy(`${APP}_preview`)).toBe('web');
+});
+
+it('a copy from a backup has the data and reaches nothing outside, unless it is online', async () => {
+  const backups = '/var/lib/buttervolume/caller-backups';
+  onTestFinished(async () => {
+    await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
+    for (const node of ['node1', 'node2', 'node3']) await must(node, 'rm', '-rf', backups);
+  });
+  await covey('exec', APP, 'web', '--', 'touch', '/data/saved');
+  // The replica node uploads the backup, and only that node has the directory.
+  await must('node2', 'mkdir', backups);
+  const setStore = ['covey', 'backup', 'store', backups, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const stored = await runOn('node2', setStore, { input: 'RESTIC_PASSWORD=correct horse battery' });
+  expect(stored.exitCode, stored.stderr).toBe(0);
+  await must('node2', 'covey', 'backup', 'create', APP);
+  const restore = (...flags: string[]) =>
+    must('node2', 'covey', 'backup', 'restore', 'second', '--from', APP, '--yes', ...flags);
+  await restore();
+  await covey('env', 'set', 'second', 'NOTE=changed');
+  expect(await covey('exec', 'second', 'web', '--', 'ls', '/data')).toBe('saved');
+  expect(await covey('domain', 'list', 'second')).toMatch(new RegExp(`second.${HOST}.*sign-in`));
+  expect(await reachedBy('second')).toBe('');
+  await restore('--online');
+  expect(await reachedBy('second')).toContain('web');
 });
 
 it('a rehearsal reaches the hosts that its own release allows, but no other port and no node', async () => {

@@ -17,6 +17,7 @@ describe('a preview', () => {
     expect(describePreview(shop, target, { label: '', until: 2_000 }, now)).toEqual({
       of: 'shop_master',
       label: 'feature-new-cart',
+      offline: true,
       until: 2_000,
       hosts: { 'shop.example.com': 'feature-new-cart.shop.example.com' },
     });
@@ -29,6 +30,16 @@ describe('a preview', () => {
   it('stays offline if it is deployed again', () => {
     const existing = { ...target, record: recordWith({ trial: { ...preview, offline: true } }) };
     expect(describePreview(shop, existing, { label: '', until: 0 }, now).offline).toBe(true);
+  });
+
+  it('is offline unless a new one is requested online', () => {
+    const options = { label: '', until: 0 };
+    const withPreview = (trial: object) => ({ ...target, record: recordWith({ trial }) });
+    expect(describePreview(shop, target, options, now).offline).toBe(true);
+    expect(describePreview(shop, target, { ...options, online: true }, now).offline).toBeUndefined();
+    expect(describePreview(shop, withPreview(preview), options, now).offline).toBeUndefined();
+    const offline = withPreview({ ...preview, offline: true });
+    expect(() => describePreview(shop, offline, { ...options, online: true }, now)).toThrow('cannot change');
   });
 
   const balanced = { nodes: [], services: ['db'], hosts: [], quorum: ['db'] };

@@ -187,7 +187,7 @@ const preview: Generator = ({ app, hosts }) =>
 const restoreCopy: Generator = ({ app, sequence }) => ({
   commands: [
     ['backup', 'create', app, '--wait'],
-    ['backup', 'restore', `${sequence}copy`, '--from', app, '--yes', '--wait'],
+    ['backup', 'restore', `${sequence}copy`, '--from', app, '--online', '--yes', '--wait'],
   ],
   isCopy: true,
 });

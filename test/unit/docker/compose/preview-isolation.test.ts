@@ -304,6 +304,8 @@ describe('an offline preview', () => {
   it("may have a node's address in a variable, because it cannot reach the node", async () => {
     await markAsPreview(dir, hosts, { offline: true });
     const web = { ...joined, image: 'shop', environment: { DB_HOST: '192.0.2.11' } };
-    expect(await check(offline({ name: project, services: { web }, networks }))).toEqual([]);
+    expect(await check(offline({ name: project, services: { web }, networks }))).toEqual([
+      expect.stringContaining('no outbound network'),
+    ]);
   });
 });
