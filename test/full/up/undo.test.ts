@@ -151,7 +151,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await removeApp(APP);
-  await laptop.covey(APP, 'snapshot', 'remove', '--all', '--volume', `${APP}_data`, '--yes');
   await must('node1', 'rm', '-r', '/etc/undo-test');
   await must('node1', 'docker', 'volume', 'rm', OUTSIDE);
   await laptop.remove();
