@@ -69,7 +69,10 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
   const networks: Record<string, { IPAddress: string }> = JSON.parse(
     await must('node2', 'docker', ...inspect),
   );
-  expect(Object.keys(networks)).toEqual([`covey-tenant-_preview-${branch.project}`]);
+  expect(Object.keys(networks)).toEqual([
+    `covey-tenant-_offline-${branch.project}`,
+    `${branch.project}_covey-offline`,
+  ]);
   const resolved = await must(
     'node2',
     'docker',
@@ -79,7 +82,7 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
     'hosts',
     'tried-web',
   );
-  expect(resolved.split(' ')[0]).toBe(Object.values(networks)[0]?.IPAddress);
+  expect(Object.values(networks).map(({ IPAddress }) => IPAddress)).toContain(resolved.split(' ')[0]);
 
   // A redeploy of the branch updates the preview at the same address.
   await publish('tried', { compose, release: 'three', branch: 'new/cart' });
