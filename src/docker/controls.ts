@@ -1,6 +1,7 @@
-import type { Readable } from 'node:stream';
+import { pipeline, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
+import tar from 'tar-stream';
 import { z } from 'zod';
 import { toleratesStalls } from '../lib/stalls.ts';
 import { stopGraceSecondsOf } from './compose/timeouts.ts';
@@ -45,6 +46,13 @@ export interface ContainerControls {
   isCriticalHealthCheckDue(id: string, options?: DockerCallOptions): Promise<boolean>;
   /** Returns the container's command with its arguments, which may contain secrets. */
   commandOf(id: string, options?: DockerCallOptions): Promise<string[]>;
+  /** Passes the content of a regular file in a container to `consume`, if the file exists. It runs no process there. */
+  readFile(
+    id: string,
+    path: string,
+    consume: (content: AsyncIterable<Buffer>) => Promise<void>,
+    options?: DockerCallOptions,
+  ): Promise<void>;
   /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
   usage(id: string, options?: DockerCallOptions): Promise<ContainerUsage | undefined>;
   /** Returns whether a thread of a running container is in uninterruptible sleep, as on a stalled disk. */
@@ -196,6 +204,22 @@ export function createContainerControls(docker: Docker, call: RunDockerRequest):
       call(`inspect container ${id}`, options, async (abortSignal) => {
         const { Path, Args } = await docker.getContainer(id).inspect({ abortSignal });
         return [Path, ...Args];
+      }),
+
+    readFile: (id, path, consume, options) =>
+      call(`read ${path} in container ${id}`, options, async (abortSignal) => {
+        const archive = await docker
+          .getContainer(id)
+          .getArchive({ path, abortSignal })
+          .catch((thrown) => {
+            if (thrown.statusCode !== 404) throw thrown;
+          });
+        if (!archive) return;
+        const entries = tar.extract();
+        // An error of the archive reaches the loop, which destroys both streams when it stops.
+        pipeline(archive, entries, () => undefined);
+        for await (const entry of entries)
+          return entry.header.type === 'file' ? await consume(entry as AsyncIterable<Buffer>) : undefined;
       }),
 
     isBlocked: (id, options) =>

@@ -20,7 +20,6 @@ const LASTING_REASONS: ReadonlySet<string> = new Set<WarningReason>([
   'data-not-replicated',
   'directory-shared',
   'config-not-stored',
-  'database-file-mounted',
   'volume-driver-unknown',
   'volume-label-ignored',
   'no-replica-node',

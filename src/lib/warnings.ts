@@ -44,7 +44,6 @@ export const WARNING_REASONS = {
     'data-not-restored',
     'config-not-stored',
     'config-edited',
-    'database-file-mounted',
     'database-read-only',
     'database-conversion',
     'database-converted',

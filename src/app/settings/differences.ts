@@ -36,7 +36,6 @@ export const COMPOSE_DIFFERENCES = {
   'published-port': 'ports',
   'host-mode': 'host-network',
   'proxy-label': 'label-not-applied',
-  'database-file': 'database-file-mounted',
   'retained-image': 'image-not-updated',
   'omitted-file': 'file-not-deployed',
   'shell-variable': 'shell-variable-ignored',

@@ -106,16 +106,7 @@ function storeFile(
 ): SummaryPath {
   const isLinked = bound.mounts.length === 0 || parents.some(({ use }) => use === 'release');
   if (!isLinked) warnAboutSeparateCopy(draft, bound, parents);
-  const stored = storeFileInVolume(draft, bound, { parents, isLinked });
-  if (stored.file?.isMounted && bound.format === 'sqlite' && bound.kind === 'file')
-    draft.warnings.push(
-      createWarning('database-file-mounted', {
-        subject: bound.path,
-        message: `${bound.path} is mounted as a single file. covey replicates it with its write-ahead log, but SQLite's rollback journal stays in the container. Unless the database is in WAL mode, a snapshot in the middle of a commit can be inconsistent.`,
-        fix: 'Set `PRAGMA journal_mode=WAL`, or mount a directory that contains the database.',
-      }),
-    );
-  return stored;
+  return storeFileInVolume(draft, bound, { parents, isLinked });
 }
 
 /** Returns the mounted directories that contain a path, the outermost first. */

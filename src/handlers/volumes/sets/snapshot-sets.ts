@@ -13,9 +13,16 @@ import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import { newestCompleteSet } from '../../../volumes/sets.ts';
 import { snapshotsOfVolumes } from '../../../volumes/snapshot-list.ts';
 import type { VolumeSnapshot, VolumeStore } from '../../../volumes/store.ts';
+import { openSnapshotStaging } from '../../../volumes/transfer/staging.ts';
 import { areVolumesUnchangedSince } from '../../../volumes/unchanged.ts';
 import { createFreezeBudget, type FreezeBudget } from './freeze-budget.ts';
 import { setRecordIn } from './members.ts';
+import {
+  cloneWithJournals,
+  findMountedDatabases,
+  type MountedDatabase,
+  rollBackTransactions,
+} from './open-transactions.ts';
 
 interface SetOptions extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'signal' | 'report'> {
   isForReplication?: boolean | undefined;
@@ -41,7 +48,7 @@ export interface SnapshotSets extends SnapshotSetSteps, Pick<FreezeBudget, 'rest
 interface SnapshotSetDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   view: () => ClusterView | undefined;
   store: VolumeStore;
-  engine: Pick<Engine, 'containers'>;
+  engine: Pick<Engine, 'containers' | 'readFile'>;
   freezer: ContainerFreezer;
   onFreeze?: (app: string, frozenMs: number) => void;
 }
@@ -66,18 +73,23 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     if (count === 1) logger.warn({ app }, `The volumes were not snapshotted at the same instant: ${problem}`);
   }
 
-  /** Returns the containers to freeze, or why they are unknown. */
+  /** Returns the containers to freeze and the databases that they mount as files, or why these are unknown. */
   async function findWriters(app: string, volumes: readonly string[], signal: AbortSignal) {
-    if (volumes.length < 2) return { writers: [], problem: null };
+    const none = { writers: [], databases: [], problem: null };
+    const hasDataFiles = setRecordIn(view(), app)?.settings?.paths.some(({ file }) => file === 'sqlite');
+    if (volumes.length < 2 && !hasDataFiles) return none;
     try {
-      const writers = (await engine.containers({ project: projectOf(app), signal })).filter(
+      const containers = await engine.containers({ project: projectOf(app), signal });
+      const databases = await findMountedDatabases(store, containers, volumes);
+      if (volumes.length < 2 && databases.length === 0) return none;
+      const writers = containers.filter(
         ({ state, mounts }) =>
           state === 'running' && mounts.some(({ name = '', writable }) => writable && volumes.includes(name)),
       );
-      return { writers, problem: null };
+      return { writers, databases, problem: null };
     } catch (thrown) {
       signal.throwIfAborted();
-      return { writers: [], problem: asCoveyError(thrown).message };
+      return { ...none, problem: asCoveyError(thrown).message };
     }
   }
 
@@ -108,7 +120,7 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
   async function createFrozen(
     app: string,
     volumes: readonly string[],
-    writers: readonly Container[],
+    found: { writers: readonly Container[]; databases: readonly MountedDatabase[] },
     options: Omit<SetOptions, 'report'>,
     [limitMs = FREEZE_LIMIT_MS, ...laterLimits] = budget.limitsOf(app, options.isForReplication ?? false),
   ): Promise<{ snapshots: Record<string, string>; problem: string | null }> {
@@ -117,23 +129,36 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
       'timeout',
       'The containers were thawed before the snapshots were complete.',
     );
+    const { writers, databases } = found;
+    await using staging = databases.length > 0 ? await openSnapshotStaging(store, logger) : undefined;
+    const request = staging && { databases, volumes, directory: staging.directory, signal };
     let problem: string | null = null;
+    let clones: Map<string, string> | undefined;
+    const onUnreadable = (reason: string) => {
+      problem = reason;
+    };
     const around = async (snapshot: () => Promise<void>) => {
       // Each snapshot writes out the cached data of its volume, which would prolong the freeze.
       await Promise.all(
         volumes.map((volume) => flushSubvolume(store.root, store.volumePath(volume), { signal })),
       );
-      const outcome = await snapshotFrozen(app, writers, snapshot, { limitMs, signal });
+      const snapshotOrClone = async () => {
+        clones = request && (await cloneWithJournals(deps, request, onUnreadable));
+        if (!clones) await snapshot();
+      };
+      const outcome = await snapshotFrozen(app, writers, snapshotOrClone, { limitMs, signal });
       if (outcome.isLate && laterLimits.length > 0) throw discarded;
-      problem = outcome.problem;
+      problem ??= outcome.problem;
     };
     try {
       const snapshots = await store.snapshotSet(volumes, { ...options, around });
-      return { snapshots, problem };
+      if (!request || !clones) return { snapshots, problem };
+      await rollBackTransactions(request);
+      return { snapshots: await store.snapshotSetFrom(clones, options), problem };
     } catch (thrown) {
       if (thrown !== discarded) throw thrown;
       logger.info({ app }, `Taking a snapshot set again. ${discarded.message}`);
-      return createFrozen(app, volumes, writers, options, laterLimits);
+      return await createFrozen(app, volumes, found, options, laterLimits);
     }
   }
 
@@ -143,8 +168,8 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     const found = await findWriters(app, volumes, signal);
     const options = { signal, isForReplication };
     const { snapshots, problem } =
-      found.writers.length > 0
-        ? await createFrozen(app, volumes, found.writers, options)
+      found.writers.length + found.databases.length > 0
+        ? await createFrozen(app, volumes, found, options)
         : { snapshots: await store.snapshotSet(volumes, options), problem: found.problem };
     recordFreeze(app, problem);
     if (problem !== null) report?.(`The snapshots may not be from the same instant. ${singleLine(problem)}`);
