@@ -8,6 +8,7 @@ import { UNPROMISED_REPLICA } from '../../../src/lease/decision.ts';
 import { readLog } from '../../e2e/container-log.ts';
 import { eventually, must, type NodeName, requestVia, rootCertificate, runOn } from '../../e2e/support.ts';
 import { NOTES_DOCKERFILE, NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+import { waitUntilAllReachable } from '../failover/cluster-state.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
 const APP = 'ledger';
@@ -227,6 +228,8 @@ it('loses no confirmed write in a power cut', async () => {
 });
 
 it('does not fail over while the promise is suspended, so the master returns with every write', async () => {
+  // The app may have got a new replica before the peer of node1 has started.
+  await waitUntilAllReachable();
   await project.covey('move', APP, '--to', 'node1', '--replica', 'node2', '--wait');
   await waitUntilActive();
   const since = new Date().toISOString();

@@ -4,7 +4,7 @@ import * as lab from '../../../lab/lab.ts';
 import { images } from '../../../lab/settings.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
-const APP = 'ledger';
+const APP = 'prices';
 const ROWS = 30_000;
 const { covey, write } = useProject(APP);
 
@@ -33,7 +33,7 @@ beforeAll(async () => {
     'server.cjs': SERVER,
     'app.sqlite': '',
   });
-  await covey('up', '--domain', 'ledger.covey.test=web:8000', ...ON_NODES);
+  await covey('up', '--domain', 'prices.covey.test=web:8000', ...ON_NODES);
   await query(`create table accounts as select 0 as price, hex(randomblob(100)) as note from (
     with recursive ids(id) as (select 1 union all select id + 1 from ids limit ${ROWS}) select id from ids)`);
 });
@@ -45,7 +45,7 @@ it.for(['delete', 'truncate', 'persist', 'wal'])(
     await query('update accounts set price = 100');
     await query('begin');
     await query('update accounts set price = 200');
-    const [snapshot = ''] = /ledger_\S+@[\d:.T-]+/.exec(await covey('snapshot', 'create', APP)) ?? [];
+    const [snapshot = ''] = /prices_\S+@[\d:.T-]+/.exec(await covey('snapshot', 'create', APP)) ?? [];
     await query('commit');
     expect(await query('select min(price) as price from accounts')).toEqual({ price: 200 });
     await covey('snapshot', 'restore', APP, '--snapshot', snapshot, '--yes', '--wait');
