@@ -25,6 +25,8 @@ import { type ClusterView, recordOf } from './view.ts';
  */
 const STABLE_AFTER_MS = 10_000;
 
+const HEARTBEAT_INTERVAL_MS = 1_000;
+
 export interface NodeLease {
   keeper: LeaseKeeper;
   watchdog: HostWatchdog;
@@ -57,6 +59,7 @@ export async function startLease(deps: {
   const hasCrashedEarly = watchdog.isStarting();
   watchdog.setStarting(true);
   setTimeout(() => watchdog.setStarting(false), STABLE_AFTER_MS).unref();
+  setInterval(watchdog.heartbeat, HEARTBEAT_INTERVAL_MS).unref();
   const isWatched = watchdog.appliedAt() !== undefined && Boolean(file.value()?.watched?.length);
   const delayMs = isWatched && hasCrashedEarly ? STABLE_AFTER_MS : 0;
   if (delayMs > 0)

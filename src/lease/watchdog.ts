@@ -9,6 +9,7 @@
 //   suspended.ID     by the watchdog: the container's threads also have a pending SIGSTOP
 //   killed.PROJECT   by the watchdog: when it will have killed the app's containers
 //   docker           by node/lifecycle: `stopped`, `shutdown` or `crashed`, until Docker has started again
+//   peer             by the peer, every second: the time. The watchdog kills a peer that stops writing it.
 //   starting         by the peer: it has just started, so the next peer can tell that it crashed early
 //
 // The calls are synchronous, because a hanging disk can block all of Node's I/O threads.
@@ -52,6 +53,8 @@ export interface HostWatchdog extends Watchdog {
   markFrozen(containerId: string, isFrozen: boolean): void;
   /** Returns why Docker is not running, if systemd has reported that. */
   dockerState(): 'stopped' | 'crashed' | undefined;
+  /** Shows that the peer's event loop runs. */
+  heartbeat(): void;
   isStarting(): boolean;
   setStarting(isStarting: boolean): void;
 }
@@ -135,6 +138,7 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
       const state = read('docker');
       return state === 'stopped' || state === 'crashed' ? state : undefined;
     },
+    heartbeat: () => void write('peer', `${Math.floor(time.now())}`),
     isStarting: () => read('starting') !== undefined,
     setStarting: (isStarting) => void (isStarting ? write('starting', '') : remove('starting')),
   };

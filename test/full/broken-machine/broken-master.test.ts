@@ -14,6 +14,15 @@ it('only delays requests if the peer comes back while the app is frozen', () =>
     await must(master, 'docker', 'start', 'covey-peer');
   }));
 
+it('restarts a peer that hangs, so that the app stays on its master with every write', () =>
+  app.expectOnlyDelays('the peer hangs', async (master) => {
+    const startOfPeer = () =>
+      must(master, 'docker', 'inspect', '--format', '{{.State.StartedAt}}', 'covey-peer');
+    const before = await startOfPeer();
+    await faults.suspendPeer(master);
+    await expect.poll(startOfPeer, POLL).not.toBe(before);
+  }));
+
 it('announces a failover while Docker is stopped, and starts the app on its master if Docker returns', async () => {
   const { master } = await app.stopDockerAfterWrite();
   await faults.repairMachine(master);

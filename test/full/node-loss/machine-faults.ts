@@ -66,11 +66,18 @@ while [ -e "/proc/$pid" ]; do sleep 0.2; done`,
 export const killPeer = (node: string) =>
   shell(node, `${NO_RESTART}; pid=${PEER_INIT}; [ "$pid" != 0 ]; kill -KILL "$pid"`);
 
-export const hangPeer = (node: string) =>
+/** Makes the peer hang. The watchdog kills it if the node has apps with automatic failover. */
+export const suspendPeer = (node: string) =>
   shell(
     node,
     `pid=${PEER_INIT}; [ "$pid" != 0 ]; pgrep -P "$pid" > ${STOPPED}; kill -STOP $(cat ${STOPPED})`,
   );
+
+/** Makes the peer hang as on a stalled disk, when the watchdog leaves it alone. */
+export async function hangPeer(node: string): Promise<void> {
+  await suspendPeer(node);
+  await shell(node, 'rm -f /run/covey/watchdog/peer');
+}
 
 /** Ends `hangPeer` or `hangDocker`. */
 export const resumeProcesses = (node: string) => shell(node, RESUME);
