@@ -41,6 +41,7 @@ describe('snapshot commands', () => {
     planOnly: false,
     fromBackup: false,
     master: '',
+    open: [],
   };
 
   test('restore sends all options, and prints the safety snapshot', async () => {
