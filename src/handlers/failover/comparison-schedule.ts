@@ -33,7 +33,11 @@ export function replicaComparisonJobs(deps: CompareDeps & { states: () => Failov
         // A clock that was set back must not postpone the comparison.
         const lastAt = Math.min(Math.max(stored, finishedAt.get(key) ?? 0), Date.now());
         async function run(signal: AbortSignal): Promise<'done' | 'later'> {
-          const { result, detail } = await compareReplicas(deps, app, { signal, report: () => undefined });
+          // The volume of a service that has never run has no copy. Status reports any other missing copy.
+          const volumes: string[] = [];
+          for (const volume of app.record.volumes) if (await deps.store.newest(volume)) volumes.push(volume);
+          const copied = { ...app, record: { ...app.record, volumes } };
+          const { result, detail } = await compareReplicas(deps, copied, { signal, report: () => undefined });
           deps.logger.info({ app: app.name, result }, `Compared the replica with its master: ${detail}`);
           if (result === 'skipped') return 'later';
           finishedAt.set(key, Date.now());
