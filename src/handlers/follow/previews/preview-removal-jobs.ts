@@ -53,6 +53,8 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
       );
     return (
       previewCodeOf(record) === 'branch' &&
+      // A copy from a backup runs the saved commit, and stays until a user destroys it.
+      !record.restored_from &&
       original !== undefined &&
       original.settings?.source?.kind !== 'upload' &&
       (await branchExists(gitSourceOf(record))) === false &&

@@ -11,11 +11,18 @@ import { sleep } from '../../../../../src/lib/sleep.ts';
 import { createWatched } from '../../../../../src/lib/watched.ts';
 import { startSchedule } from '../../../../support/schedule.ts';
 
-const app = (name: string, branch: string, until?: number, master = 'node1') => {
+const app = (name: string, branch: string, until?: number, master = 'node1', fields = {}) => {
   const previewSettings = until !== undefined && { trial: { of: 'shop', label: branch, hosts: {}, until } };
   return readApp(
     name,
-    JSON.stringify({ repo_url: 'r', branch, master, volumes: [`${name}_data`], ...previewSettings }),
+    JSON.stringify({
+      repo_url: 'r',
+      branch,
+      master,
+      volumes: [`${name}_data`],
+      ...previewSettings,
+      ...fields,
+    }),
     1,
   );
 };
@@ -24,6 +31,8 @@ const view: ClusterView = {
     app('shop', 'master'),
     ...[app('over', 'over', 1), app('gone', 'gone', 0), app('there', 'there', Date.now() + 9e9)],
     app('elsewhere', 'over', 1, 'node2'),
+    // No test may find this copy from a backup destroyed, although its branch is deleted.
+    app('restored', 'gone', 0, 'node1', { restored_from: 'shop' }),
   ],
   maintenance: new Set(),
   members: [],
