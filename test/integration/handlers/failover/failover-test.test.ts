@@ -109,6 +109,12 @@ const schedule = (every: string) =>
 const state = () =>
   parseFailoverTests([...cluster.kv.entries.values()].filter(({ key }) => key === KEY)).get(APP);
 
+/** The comparison that precedes the test stores its own time. */
+function expectNothingRecorded(): void {
+  const { created_at: _, compared_at: __, ...recorded } = state() ?? {};
+  expect(recorded).toEqual({});
+}
+
 async function expectNothingLeft(): Promise<void> {
   expect(node.docker.containers).toEqual([]);
   expect(await readdir(`${cluster.of('n2').store.root}/backups`)).not.toContain('proof');
@@ -214,7 +220,7 @@ it('waits for the operation of another app that starts on the slave, and repeats
 it('is cancelled if the tested app itself starts on the slave', async () => {
   node.docker.meanwhile = vi.fn().mockImplementationOnce(() => node.yieldTo(APP, { kind: 'adopt' }));
   await expect(runTest()).rejects.toThrow(`because ${APP} is starting on n2`);
-  expect(state()?.last).toBeUndefined();
+  expectNothingRecorded();
 });
 
 it('gives up if other apps keep starting on the slave, and records nothing', async () => {
@@ -223,7 +229,7 @@ it('gives up if other apps keep starting on the slave, and records nothing', asy
     code: 'locked',
     message: expect.stringContaining('because another app is starting on n2'),
   });
-  expect(state()?.last).toBeUndefined();
+  expectNothingRecorded();
   await expectNothingLeft();
 });
 
@@ -231,7 +237,7 @@ it('records no failure of a release that a deploy has replaced meanwhile', async
   node.docker.fault = 'crashed';
   node.docker.meanwhile = () => changeRecord({ deploy_id: 'next' });
   await expect(runTest()).rejects.toThrow('crashed');
-  expect(state()?.last).toBeUndefined();
+  expectNothingRecorded();
 });
 
 it('removes the copy and records nothing if the caller disconnects', async () => {
@@ -239,7 +245,7 @@ it('removes the copy and records nothing if the caller disconnects', async () =>
   node.docker.meanwhile = () => client.abort();
   await expect(runTest(client.signal)).rejects.toMatchObject({ code: 'cancelled' });
   await vi.waitFor(expectNothingLeft);
-  expect(state()?.last).toBeUndefined();
+  expectNothingRecorded();
 });
 
 it('rejects a second test of the same app, and records nothing for an app that was created again', async () => {
@@ -250,7 +256,7 @@ it('rejects a second test of the same app, and records nothing for an app that w
   };
   await runTest();
   expect(await second).toMatchObject({ code: 'locked' });
-  expect(state()?.last).toBeUndefined();
+  expectNothingRecorded();
 });
 
 it('rejects a missing slave, and an interval that is too short', async () => {
@@ -258,7 +264,7 @@ it('rejects a missing slave, and an interval that is too short', async () => {
   await expect(runTest()).rejects.toThrow('it has no replica');
   for (const every of ['5s', '', 'weekly'])
     await expect(schedule(every)).rejects.toMatchObject({ code: 'invalid' });
-  expect(state()?.last).toBeUndefined();
+  expectNothingRecorded();
 });
 
 it("stops the copy of a tenant's app that exceeds the tenant's disk limit", async () => {
