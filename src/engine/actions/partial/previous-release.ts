@@ -1,5 +1,6 @@
-// The `stop` step of a deploy of an app with settings. Its undo starts the previous release. If the undo of the snapshot
-// has left the data as it is, that release gets the snapshot only if it does not work on the current data.
+// The `stop` step of a deploy of an app with settings. Its undo starts the previous release. If the undo
+// of the snapshot has left the data as it is, that release gets the snapshot only if it does not work on
+// the current data.
 
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../../access/people.ts';

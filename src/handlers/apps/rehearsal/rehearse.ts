@@ -130,7 +130,7 @@ function usualStopMs(history: readonly PastOperation[]): number {
   return Math.max(0, held - startup);
 }
 
-/** Other errors than a failure of a faithful copy mean that the release could not be tested. */
+/** Blames the release only if the copy has failed although it lacked nothing of the app. */
 function explainFailure(app: string, thrown: unknown): unknown {
   const { code, reason, message, hint } = asCoveyError(thrown);
   if (code !== 'failed' || reason === 'copy-differs') return thrown;
