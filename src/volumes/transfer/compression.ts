@@ -29,13 +29,16 @@ export function decompressChunk(compressed: Buffer): Buffer {
 
 /**
  * Determines whether compression saves time by trying both modes in turn. This works for any
- * bottleneck: the network, the rate limit, a disk or the CPU.
+ * bottleneck: the network, a disk or the CPU. A transfer that reaches its rate limit compresses
+ * without that comparison, which one pause of a busy node can reverse.
  */
 export interface CompressionTuner {
   /** Whether to compress the next chunk. Call it once per chunk. */
   shouldCompress(): boolean;
   /** Records a chunk's size before and after compression. Returns whether it shrank enough. */
   recordCompressed(before: number, after: number): boolean;
+  /** Records that the rate limit has delayed a frame. */
+  recordLimited(): void;
   /** Records that this many source bytes were sent by the time `at`, in milliseconds. */
   recordSent(bytes: number, at: number): void;
 }
@@ -70,9 +73,12 @@ export function createCompressionTuner(): CompressionTuner {
   let bytes = 0;
   /** The number of consecutive chunks that did not shrink. */
   let incompressibleChunks = 0;
+  /** Whether the rate limit has delayed a frame since the last comparison. */
+  let isLimited = false;
 
   function decide(): void {
-    const isFaster = rates.packed > rates.plain * MIN_SPEEDUP;
+    const isFaster = rates.packed > (isLimited ? 0 : rates.plain * MIN_SPEEDUP);
+    isLimited = false;
     retrySamples =
       isFaster === prefersCompression ? Math.min(2 * retrySamples, MAX_RETRY_SAMPLES) : MIN_RETRY_SAMPLES;
     samplesLeft = retrySamples;
@@ -93,6 +99,10 @@ export function createCompressionTuner(): CompressionTuner {
         decide();
       }
       return isSmaller;
+    },
+
+    recordLimited() {
+      isLimited = true;
     },
 
     recordSent(sentBytes, at) {

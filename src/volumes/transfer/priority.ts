@@ -51,7 +51,7 @@ export function createTransferPriority(pace: RateLimiter): TransferPriority {
     },
     async backgroundPace(bytes, signal) {
       if (running > 0) await sleep(MAX_FRAME_DELAY_MS, AbortSignal.any([signal, busy.signal])); // the delay is intended
-      await pace(bytes, signal);
+      return await pace(bytes, signal);
     },
   };
 }

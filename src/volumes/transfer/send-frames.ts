@@ -36,7 +36,7 @@ export async function sendFrames(
   let size = 0;
 
   async function writeFrame(type: number, content: Buffer, length: number): Promise<void> {
-    await pace(content.length, signal);
+    if (await pace(content.length, signal)) tuner.recordLimited();
     signal.throwIfAborted();
     // Both go into one write. A separate header would be a 27-byte packet that wakes the other
     // side.

@@ -44,7 +44,7 @@ it('replicates while a background transfer of the same volume is stalled', async
   const [started, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const pace = () => {
     started.resolve();
-    return resumed.promise;
+    return resumed.promise.then(() => false);
   };
   const stalled = handOver(one, two, { ...inBackground, snapshot: first, pace });
   await started.promise;

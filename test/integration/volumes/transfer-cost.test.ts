@@ -46,7 +46,7 @@ it('estimates an increment only after it has run for a second', async () => {
   await writeRandomFile(one, 'table', MB);
   const estimated = Promise.withResolvers<object>();
   await handOver(one, two, {
-    pace: async () => void (await estimated.promise),
+    pace: () => estimated.promise.then(() => false),
     onProgress: ({ total, elapsedMs }) =>
       total !== null && estimated.resolve({ total, isLate: elapsedMs >= 1_000 }),
   });

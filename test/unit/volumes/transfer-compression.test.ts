@@ -59,6 +59,14 @@ describe('compression tuner', () => {
     expect(compressedShare(tuner, 60, { plain: 10 * MB, packed: 10 * MB }, 1)).toBeLessThan(0.02);
   });
 
+  it('compresses at the rate limit, even if the node pauses during the trial', () => {
+    const tuner = createCompressionTuner();
+    tuner.recordLimited();
+    compressedShare(tuner, 0.6, { plain: 2 * MB, packed: 2 * MB });
+    compressedShare(tuner, 1, { plain: 2 * MB, packed: 1.5 * MB });
+    expect(compressedShare(tuner, 3, { plain: 2 * MB, packed: 30 * MB })).toBe(1);
+  });
+
   it('switches modes when the network speed changes', () => {
     const tuner = createCompressionTuner();
     for (const [plain, expected] of [

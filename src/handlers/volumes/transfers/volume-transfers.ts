@@ -144,7 +144,7 @@ export async function startVolumeTransfers(deps: {
     received,
     pace: async (bytes, signal) => {
       await paceBulkWork(signal);
-      await pace(bytes, signal);
+      return await pace(bytes, signal);
     },
     protocols: { [volumeProtocol]: acceptor.protocol, [filesProtocol]: filesAcceptor.protocol },
     close: async () => {
