@@ -1,18 +1,13 @@
+import { servedAddressesOf } from '../app/entrances/record-traits.ts';
 import { areRelayed } from '../app/shared-hosts.ts';
 import { sharedHostsIn } from '../cluster/app-queries.ts';
 import type { ClusterView } from '../cluster/view.ts';
-import { memoizeByObject } from '../lib/memoize.ts';
 import type { CaddyApp } from '../render/caddy.ts';
-import { formatSiteAddress, type SiteAddress, servedAddresses } from '../render/caddyfile/address.ts';
-import { readCaddyfile } from '../render/caddyfile/app.ts';
+import { formatSiteAddress, type SiteAddress } from '../render/caddyfile/address.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { compareCodeUnits } from '../render/haproxy/domains.ts';
 import type { PartOrError } from './quarantine.ts';
 import { type HaproxyConfigPart, hostsOfPart, isSwarmPart } from './swarm.ts';
-
-const addressesOf = memoizeByObject((app: CaddyApp) =>
-  servedAddresses(readCaddyfile(app.caddyfile).sites).flat(),
-);
 
 interface Parts {
   caddy: Map<string, PartOrError<CaddyApp>>;
@@ -40,7 +35,7 @@ export function addSharedHosts(parts: Parts, view: ClusterView, node: string): v
       .map(({ name }) => original.get(name))
       .flatMap((part) => (part && 'value' in part ? [part.value] : []))
       .toSorted((a, b) => compareCodeUnits(a.name, b.name))
-      .flatMap((app) => addressesOf(app).map((address) => ({ app, address })))
+      .flatMap((app) => servedAddressesOf(app).map((address) => ({ app, address })))
       .filter(({ address }) => address.host === host);
     const isRelayed = areRelayed(sharing);
     // An additional node of an app serves only its balanced hosts.

@@ -9,6 +9,8 @@ interface SiteRecord {
 
 const sitesOf = memoizeByObject(({ caddyfile = '' }: SiteRecord) => describeCaddyfile(caddyfile));
 
+export const servedAddressesOf = (record: SiteRecord) => sitesOf(record).flatMap(({ served }) => served);
+
 /** Returns the TLS options of each of an app's HTTPS addresses. */
 export const tlsSitesOf = (record: SiteRecord) =>
   sitesOf(record).flatMap(({ served, tls }) =>

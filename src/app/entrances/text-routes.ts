@@ -1,4 +1,4 @@
-// Turns a CADDYFILE and a HAPROXY into data. Outside `render` and `proxy`, only this directory may read them.
+// Turns a CADDYFILE and a HAPROXY into data. Outside `render`, only this directory may read them.
 import { domainsOfSiteAddresses, urlsOfSiteAddresses } from '../../render/caddyfile/address.ts';
 import { describeCaddyfile } from '../../render/caddyfile/describe.ts';
 import { HOST_UPSTREAM_SUFFIX, withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';

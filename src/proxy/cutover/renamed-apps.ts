@@ -1,8 +1,6 @@
 import { projectOf } from '../../app/identity.ts';
 import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../cluster/view.ts';
-import { unlessInvalid } from '../../lib/errors.ts';
-import { readHaproxy } from '../../render/haproxy/definition.ts';
-import { backendName } from '../../render/haproxy/sections.ts';
+import { renamedBackendsOf } from '../../render/haproxy/proxy-names.ts';
 
 /**
  * Returns the view to apply after a rename. Requests were held under the app's old name, and need its
@@ -44,18 +42,6 @@ export function withHoldsOfRenamedApps(view: ClusterView): ClusterView {
 
 /** Returns the key of the exit that each backend's held connections are waiting for. */
 function formerExitKeys(former: string, { name, record }: RecordedApp): Record<string, string> {
-  const project = projectOf(name);
-  const exitKeys: Record<string, string> = {};
-  for (const [key, { backends }] of Object.entries(unlessInvalid(() => readHaproxy(record.haproxy)) ?? {})) {
-    for (const backend of backends) {
-      const current = backendName(key, backend, false);
-      // A backend is named after its container by default, and after the project for a published port.
-      const hasProject = backend.name === undefined || backend.name.startsWith(`${project}-port-`);
-      const before = hasProject
-        ? current.replace(`backend-${project}-`, `backend-${projectOf(former)}-`)
-        : current;
-      exitKeys[current] = `${former} ${before}`;
-    }
-  }
-  return exitKeys;
+  const backends = renamedBackendsOf(record.haproxy, projectOf(name), projectOf(former));
+  return Object.fromEntries(backends.map(({ current, before }) => [current, `${former} ${before}`]));
 }

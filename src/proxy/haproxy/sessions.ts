@@ -1,10 +1,7 @@
 import { isIP } from 'node:net';
-import { unlessInvalid } from '../../lib/errors.ts';
 import { canonicalAddress, isInNetworks } from '../../lib/ip-addresses.ts';
 import { CLIENT_TABLE } from '../../render/haproxy/client-table.ts';
-import { readHaproxy } from '../../render/haproxy/definition.ts';
-import { boundPortRanges, entryListensOn, portScopeOf } from '../../render/haproxy/port-scope.ts';
-import { frontendName } from '../../render/haproxy/sections.ts';
+import { frontendsOfPort } from '../../render/haproxy/proxy-names.ts';
 import type { HaproxyCommand } from './runtime.ts';
 
 /** A port of an app, with the addresses and networks that it admits. */
@@ -23,17 +20,8 @@ const asNetwork = (text: string): string =>
 
 /** Returns a check for each frontend that listens on the port or on one of its `peer_port`s. */
 function frontendChecksOf({ haproxy, port, networks }: AdmittingPort) {
-  // An invalid definition is in quarantine, which status reports.
-  const definition = unlessInvalid(() => readHaproxy(haproxy)) ?? {};
-  const ports = portScopeOf(definition, port)?.ports ?? [];
-  return Object.entries(definition)
-    .filter(([, entry]) => ports.some((each) => entryListensOn(entry, each)))
-    .map(([key, entry]) => ({
-      frontend: frontendName(key, false),
-      ports,
-      hasOtherPorts: boundPortRanges(entry).some(([first, last]) => first < last || !ports.includes(first)),
-      admits: (client: string) => isInNetworks(client, networks.map(asNetwork)),
-    }));
+  const admits = (client: string) => isInNetworks(client, networks.map(asNetwork));
+  return frontendsOfPort(haproxy, port).map((each) => ({ ...each, admits }));
 }
 
 /** Sends a command to one of HAProxy's worker processes. */
