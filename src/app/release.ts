@@ -62,6 +62,8 @@ export const releaseSchema = z.object({
   routes: releaseRoutesSchema.optional(),
   /** The same for the release that runs on the node, if that was read. Its record may know only a part. */
   runningRoutes: releaseRoutesSchema.optional(),
+  /** The paths that the running release stores in volumes with code, if it was read and has any. */
+  runningCode: z.array(z.string()).optional(),
   hasUpdateScript: z.boolean(),
   hasPostMigrateScript: z.boolean(),
   /** URLs to check besides the site addresses. */

@@ -69,7 +69,6 @@ export const STATUS_REASONS = {
   'slave-lost': error('replica'),
   'replica-missing': error('replica'),
   'discarded-writes': error('snapshot'),
-  'unprotected-writes': error('data'),
   'failover-blocked': error('failover'),
   'failover-waiting': error('failover'),
   'failover-no-capacity': error('failover'),

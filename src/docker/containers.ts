@@ -5,6 +5,7 @@ import { databaseDirectoryOf, parseEnvironment } from '../app/databases/location
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
+import { parseVolumePart } from '../lib/volume-parts.ts';
 import { createWatched } from '../lib/watched.ts';
 import { isHidingLink } from './addresses/hidden-names.ts';
 import { DEPENDS_ON_LABEL, IMAGE_LABEL, PRE_STOP_LABEL } from './compose/pinned.ts';
@@ -118,6 +119,8 @@ export interface Container {
     writable: boolean;
     target?: string;
     name?: string | undefined;
+    /** Set if only this path of the volume is mounted. */
+    part?: string;
   }[];
 }
 
@@ -145,11 +148,14 @@ export async function listContainers(
 ): Promise<Container[]> {
   const filters: Record<string, string[]> = {
     ...(project === undefined ? {} : { label: projectContainerLabels(project) }),
-    ...(volume === undefined ? {} : { volume: [volume] }),
     // Docker treats the name filter as a regular expression.
     ...(name === undefined ? {} : { name: [`^${name.replaceAll('.', '[.]')}$`] }),
   };
-  const listed = await docker.listContainers({ all: true, filters, abortSignal });
+  // Docker's own filter would miss the containers that mount a part of the volume.
+  const listed = (await docker.listContainers({ all: true, filters, abortSignal })).filter(
+    ({ Mounts }) =>
+      volume === undefined || Mounts?.some(({ Name = '' }) => parseVolumePart(Name).volume === volume),
+  );
   const containers = await Promise.all(
     listed.map(async ({ Id, State }) => {
       const cached = unchanged?.get(Id);
@@ -226,7 +232,8 @@ export function parseContainer(info: Docker.ContainerInspectInfo): Container {
         source: Source,
         writable: RW,
         target: Destination,
-        name: Name,
+        name: Name && parseVolumePart(Name).volume,
+        ...(Name && parseVolumePart(Name).part && { part: parseVolumePart(Name).part }),
       })),
   };
 }

@@ -1,7 +1,6 @@
 import { chmod, chown, lstat, mkdir, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { ProjectModel } from '../app/compose/model.ts';
-import { mapModelStrings, unescapeText } from '../app/definition/model-text.ts';
 import {
   FILE_VOLUMES_TARGET,
   JOURNAL_SUFFIXES,
@@ -10,7 +9,7 @@ import {
 } from '../app/settings/data/file-volumes.ts';
 import { generatedVolumeKey } from '../app/settings/data/mount-paths.ts';
 import type { DataFileFormat } from '../app/settings/settings.ts';
-import { appSummarySchema, summaryOf } from '../app/settings/summary.ts';
+import { summaryPathsOf } from '../app/settings/summary.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists, pathExists } from '../lib/files.ts';
 import { escapesDirectory } from './compose/checkout.ts';
@@ -35,9 +34,8 @@ export interface DataFile {
 
 /** Returns the files that a pinned release stores in volumes of their own. */
 export function dataFilesOf(pinned: ProjectModel | undefined): DataFile[] {
-  const { paths } = appSummarySchema.parse(mapModelStrings(summaryOf(pinned) ?? {}, unescapeText));
-  return paths.flatMap(({ path, seed, volume, mounts, file }) =>
-    file && seed && volume
+  return summaryPathsOf(pinned).flatMap(({ path, seed, volume, part, mounts, file }) =>
+    file && seed && volume && part === undefined
       ? [{ ...file, path, file: seed, key: generatedVolumeKey(path), volume, mounts }]
       : [],
   );

@@ -1,5 +1,6 @@
 import { mkdir, readdir, realpath, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
+import { isWithinPath } from '../app/settings/data/mount-paths.ts';
 import { removeCommittedFiles } from '../git/committed-files.ts';
 import { hasCode, ifExists, mountPoints, pathExists } from '../lib/files.ts';
 import {
@@ -8,6 +9,8 @@ import {
   removeDirAtomically,
   removeReleaseDir,
 } from '../lib/release-dirs.ts';
+import { escapesDirectory } from './compose/checkout.ts';
+import { readCopiedPaths } from './compose/copied-paths.ts';
 import { writableMounts } from './compose/pinned.ts';
 import { ENV_FILE, readPinnedModel, removeCoveyFiles } from './compose/release-files.ts';
 import { removeDataFileLinks } from './data-file-links.ts';
@@ -36,10 +39,11 @@ export async function removeOldReleaseDirs(
   signal: AbortSignal,
 ): Promise<ReleaseLeftovers[]> {
   const leftovers: ReleaseLeftovers[] = [];
+  const copied = keep === '' ? [] : await readCopiedPaths(keep);
   const isPast = (dir: string) => past?.includes(path.basename(dir)) ?? true;
   for (const dir of await listReleaseDirs(root, name)) {
     if (dir === keep || isInUse?.(dir)) continue;
-    const leftover = await cleanUpRelease(root, dir, isPast(dir), signal);
+    const leftover = await cleanUpRelease(root, dir, { isPast: isPast(dir), copied }, signal);
     if (leftover) leftovers.push(leftover);
   }
   for (const dir of await listArchivedReleases(root, name)) {
@@ -55,7 +59,9 @@ export async function removeAbandonedRelease(
   signal: AbortSignal,
 ): Promise<ReleaseLeftovers | undefined> {
   assertReleaseDir(root, dir);
-  return (await pathExists(dir)) ? cleanUpRelease(root, dir, false, signal) : undefined;
+  return (await pathExists(dir))
+    ? cleanUpRelease(root, dir, { isPast: false, copied: [] }, signal)
+    : undefined;
 }
 
 /** Returns the full paths of an app's archives, which are named like their releases. */
@@ -66,11 +72,12 @@ export async function listArchivedReleases(root: string, name: string): Promise<
 /**
  * Removes the files that can be recreated, and moves the rest to `.written`. It is safe to run
  * again after an interruption at any point.
+ * @param copied the paths whose files are in a volume by now
  */
 async function cleanUpRelease(
   root: string,
   dir: string,
-  isPast: boolean,
+  { isPast, copied }: { isPast: boolean; copied: readonly string[] },
   signal: AbortSignal,
 ): Promise<ReleaseLeftovers | undefined> {
   const mounted = await mountPoints(dir);
@@ -81,6 +88,10 @@ async function cleanUpRelease(
   if (await removeCommittedFiles(dir, { rewritten: ENV_FILE, writable, signal })) {
     const git = path.join(dir, '.git');
     await (isPast ? archiveGitDir(root, git) : removeDirAtomically(root, git));
+    for (const each of copied.filter((file) => isWithinPath(file, dir)))
+      if (!(await escapesDirectory(dir, path.relative(dir, each))))
+        for (const file of each === dir ? await readdir(dir) : [path.relative(dir, each)])
+          await rm(path.join(dir, file), { recursive: true, force: true });
   }
   if (await containsFiles(Buffer.from(dir))) return { place: await moveToWritten(root, dir) };
   await removeReleaseDir(root, dir);

@@ -1,6 +1,6 @@
 import { lstat, realpath } from 'node:fs/promises';
 import { posix } from 'node:path';
-import { isWithinPath } from '../app/release-writes.ts';
+import { isWithinPath } from '../app/settings/data/mount-paths.ts';
 import { RELEASE_SETTINGS_FILE } from '../app/settings/settings.ts';
 import {
   RELEASE_MANIFEST_FILE,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { isUploadCommit } from '../app/settings/upload-commit.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
 import { ignoreCode } from '../lib/errors.ts';
-import { hasCode, ignoreMissing, readIfExists, withTemporaryDirectory } from '../lib/files.ts';
+import { hasCode, ignoreMissing, pathExists, readIfExists, withTemporaryDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { matchesLfsPointer } from './lfs.ts';
 import { runLocalGit } from './local.ts';
@@ -92,12 +92,14 @@ export interface CommittedEntry {
 export async function listCommittedEntries(
   dir: string,
   signal: AbortSignal,
+  encoding?: 'latin1',
 ): Promise<Map<string, CommittedEntry>> {
   const env = checkoutEnv({ files: dir, gitDir: path.join(dir, '.git') });
   const { stdout } = await runCommand('git', ['ls-tree', '-r', '--long', '-z', 'HEAD'], {
     cwd: dir,
     env,
     signal,
+    ...(encoding && { encoding }),
   });
   const entries = new Map<string, CommittedEntry>();
   for (const line of stdout.split('\0')) {
@@ -105,6 +107,22 @@ export async function listCommittedEntries(
     if (name !== undefined) entries.set(name, { id, mode, size: Number(size) });
   }
   return entries;
+}
+
+/** Returns the files and links of a checkout and its submodules, by their paths as bytes. */
+export async function listCheckoutFiles(
+  dir: string,
+  signal: AbortSignal,
+): Promise<Map<string, CommittedEntry>> {
+  const files = await listCommittedEntries(dir, signal, 'latin1');
+  for (const [name] of [...files].filter(([, { mode }]) => mode === '160000')) {
+    files.delete(name);
+    const submodule = path.join(dir, onDisk(name).toString());
+    if (!(await pathExists(path.join(submodule, '.git')))) continue;
+    for (const [inner, entry] of await listCheckoutFiles(submodule, signal))
+      files.set(`${name}/${inner}`, entry);
+  }
+  return files;
 }
 
 /** A trailing slash marks a directory that is removed with its contents. */

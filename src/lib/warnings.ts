@@ -43,6 +43,8 @@ export const WARNING_REASONS = {
     'unprotected-writes',
     'data-not-restored',
     'config-not-stored',
+    'file-replaced',
+    'file-not-replaced',
     'config-edited',
     'database-read-only',
     'database-conversion',

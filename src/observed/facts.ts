@@ -121,20 +121,10 @@ const missingReleaseFact = z.object({ app: z.string(), error: errorText });
 /** Why the node, as the app's slave, would refuse its failover. */
 const standbyFact = z.object({ app: z.string(), cause: errorText, fix: errorText });
 
-const writtenPaths = z.array(truncatedTo(MAX_PATH_CHARS));
-
 /** An app that the node's lease has frozen, or has killed and not started again. */
 const pausedFact = z.object({ app: z.string(), isKilled: z.boolean() });
 
-/** The paths that an app has written into its running release, on its master. */
-const writesFact = z.object({
-  app: z.string(),
-  deployId: z.string(),
-  paths: writtenPaths,
-  replaced: writtenPaths,
-});
-
-/** The directories in `.written` that have data of an app. `count` includes those that are not listed. */
+/** The directories in `.written` that have files of an app. `count` includes those that are not listed. */
 const savedFact = z.object({
   app: z.string(),
   directories: z.array(z.string()).transform((paths) => paths.slice(0, MAX_PATHS)),
@@ -228,7 +218,6 @@ export const factSchemas = {
   lacking: missingReleaseFact,
   standby: standbyFact,
   paused: pausedFact,
-  writes: writesFact,
   saved: savedFact,
   finding: findingFact,
   certificate: certificateFact,

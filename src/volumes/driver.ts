@@ -6,7 +6,9 @@ import path from 'node:path';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
+import { parseVolumePart } from '../lib/volume-parts.ts';
 import { lstatOrNull } from './btrfs.ts';
+import { resolveVolumePart } from './parts.ts';
 import { REMOVED_LABEL } from './snapshot-name.ts';
 import type { VolumeStore } from './store.ts';
 import { snapshotIfOnlyCopy } from './unchanged.ts';
@@ -20,6 +22,8 @@ export interface VolumeDriverDeps {
    * error.
    */
   mayCreate: (volume: string) => Promise<void>;
+  /** Called before a volume is removed. Docker does not know that the parts of a volume belong to it. */
+  mayRemove?: (volume: string) => Promise<void>;
   log: { info(fields: object, message: string): void; error(fields: object, message: string): void };
 }
 
@@ -66,15 +70,22 @@ export function createVolumeDriver(
   };
 }
 
-function driverCalls({ store, mayMount, mayCreate, log }: VolumeDriverDeps): Map<string, Call> {
-  const mountpoint = async (volume: string) => {
-    if (await store.exists(volume)) return store.volumePath(volume);
+function driverCalls({ store, mayMount, mayCreate, mayRemove, log }: VolumeDriverDeps): Map<string, Call> {
+  const mountpoint = async (name: string) => {
+    const { volume, part } = parseVolumePart(name);
+    if (await store.exists(volume)) return path.join(store.volumePath(volume), part);
     throw new CoveyError('not-found', `Volume ${volume} does not exist on this node.`);
   };
   const calls: Record<string, Call> = {
     'Plugin.Activate': async () => ({ Implements: ['VolumeDriver'] }),
     'VolumeDriver.Capabilities': async () => ({ Capabilities: { Scope: 'local' } }),
     'VolumeDriver.Create': async ({ Name, Opts }) => {
+      const { volume, part } = parseVolumePart(Name);
+      if (part !== '') {
+        if (!(await store.exists(volume))) await mayCreate(volume);
+        await mountpoint(Name);
+        return {};
+      }
       const copyOnWrite = parseBooleanOption('copyonwrite', Opts?.copyonwrite ?? 'true');
       const allowsEmpty = parseBooleanOption('empty', Opts?.empty ?? 'false');
       if (!allowsEmpty && !(await store.exists(Name))) await mayCreate(Name);
@@ -83,6 +94,8 @@ function driverCalls({ store, mayMount, mayCreate, log }: VolumeDriverDeps): Map
       return {};
     },
     'VolumeDriver.Remove': async ({ Name }) => {
+      if (parseVolumePart(Name).part !== '') return {};
+      await mayRemove?.(Name);
       // `docker compose down -v` asks for no confirmation, and the volume may be the only copy of
       // its data.
       const safetySnapshot = await snapshotIfOnlyCopy(store, Name, REMOVED_LABEL);
@@ -95,9 +108,10 @@ function driverCalls({ store, mayMount, mayCreate, log }: VolumeDriverDeps): Map
       return {};
     },
     'VolumeDriver.Mount': async ({ Name }) => {
-      const Mountpoint = await mountpoint(Name);
-      await mayMount(Name);
-      return { Mountpoint };
+      const { volume, part } = parseVolumePart(Name);
+      const directory = await mountpoint(volume);
+      await mayMount(volume);
+      return { Mountpoint: part === '' ? directory : await resolveVolumePart(directory, part) };
     },
     'VolumeDriver.Unmount': async () => ({}),
     'VolumeDriver.Path': async ({ Name }) => ({ Mountpoint: await mountpoint(Name) }),

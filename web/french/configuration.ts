@@ -96,6 +96,7 @@ export const FRENCH_CONFIGURATION: Readonly<Record<string, string>> = {
     'Une application porte déjà ce nom. Choisissez-en un autre.',
   'At most {}. A project that builds images or mounts its own files needs a git repository.':
     '{} au plus. Un projet qui construit des images ou monte ses propres fichiers nécessite un dépôt git.',
+  'Replicated, and updated by each deploy': 'Répliqué, et mis à jour par chaque déploiement',
   'One volume on each node': 'Un volume sur chaque nœud',
   'Replaced by each deploy': 'Remplacé à chaque déploiement',
   'Stays on the node': 'Reste sur le nœud',

@@ -8,6 +8,7 @@ import { SelectField } from '../ui/fields.tsx';
 import type { DraftProps, PathUse } from './draft.ts';
 
 const PROTECTIONS: Readonly<Record<string, string>> = {
+  code: t('Replicated, and updated by each deploy'),
   'per-node': t('One volume on each node'),
   release: t('Replaced by each deploy'),
   host: t('Stays on the node'),

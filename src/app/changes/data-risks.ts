@@ -29,7 +29,7 @@ export function dataRisksOf(
   const wasProtected = ({ path, volume = '' }: PlannedPath) =>
     stored.volumes.includes(volume) || stored.paths.some((each) => each.path === path && each.use === 'data');
   const exposed = paths.filter(
-    (path) => wasProtected(path) && !['replicated', 'per-node'].includes(path.protection),
+    (path) => wasProtected(path) && !['replicated', 'code', 'per-node'].includes(path.protection),
   );
   const replaced = paths.filter(
     (path) => path.unprotected && path.protection === 'release' && !exposed.includes(path),

@@ -4,6 +4,7 @@ import { hasKeyTrait } from '../compose/keys.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { isClusterNetwork, isProxyNetwork } from '../proxy-networks.ts';
 import { subpathOf } from '../settings/data/mount-paths.ts';
+import { summaryOf } from '../settings/summary.ts';
 
 /** The compose model of a release with settings, and the directory to which its paths refer. */
 export interface ReleaseModel {
@@ -105,10 +106,15 @@ export function networkAttachmentsOf(model: ProjectModel, name: string): Record<
 function definitionOf({ model, dir }: ReleaseModel, name: string): Record<string, unknown> {
   const service = model.services[name] ?? {};
   const relative = (path: unknown) => pathInRelease(path, dir) ?? path;
+  const paths = summaryOf(model)?.paths ?? [];
   const isRelevant = (key: string) =>
     key === VALUE_FILES_KEY || !(key.startsWith('x-') || hasKeyTrait('services.*', key, 'no-restart'));
   const volumes = (service.volumes ?? []).map((mount) => {
-    if (mount.type === 'bind') return { ...mount, source: relative(mount.source) };
+    if (mount.type === 'bind') {
+      const source = relative(mount.source);
+      // Code may move between the release and a volume.
+      return { ...mount, source, storage: paths.find((each) => each.source === source)?.volume };
+    }
     // Labels set the schedules of a volume, and Docker never changes an existing one.
     const { labels: _, ...definition } = model.volumes?.[mount.source ?? ''] ?? {};
     return { ...mount, definition };

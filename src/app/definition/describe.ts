@@ -13,6 +13,7 @@ import { describeRoutes, sitesDefinedBy } from '../entrances/describe-routes.ts'
 import { siteAddressesIn } from '../entrances/text-routes.ts';
 import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
+import { codeVolumesOf } from '../settings/data/whole-mounts.ts';
 import { newDifferenceWarnings } from '../settings/differences.ts';
 import { parseCoveyExtension } from '../settings/extension.ts';
 import { summaryOf } from '../settings/summary.ts';
@@ -156,6 +157,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   const variables = variablesOf(config);
   const { takeover, update } = extension;
   const follow = parseFollowOptions(extension.follow);
+  const runningCode = codeVolumesOf(summaryOf(before)?.paths ?? []).map(({ path }) => path);
   const release = {
     commit: source.commit,
     containers,
@@ -165,6 +167,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     haproxy,
     routes: describeRoutes(source),
     ...(before && { runningRoutes: describeRoutes({ ...source, config: before }) }),
+    ...(runningCode.length > 0 && { runningCode }),
     hasUpdateScript: source.hasUpdateScript,
     hasPostMigrateScript: source.hasPostMigrateScript ?? false,
     checkUrls: [...new Set(checkUrls)],

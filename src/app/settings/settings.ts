@@ -115,6 +115,11 @@ export const appSettingsSchema = z.looseObject({
    * stay on `cluster_default` when they move or fail over. An app that has it never loses it.
    */
   own_proxy_network: z.boolean().optional(),
+  /**
+   * True if each writable mount of the project is replicated whole. Releases of 0.5.0 do not have it, so they
+   * keep a volume for each data path when they move, fail over or are restored.
+   */
+  whole_mounts: z.boolean().optional(),
   /** True if a Compose config can be data. Releases of 0.4.0 do not have it. */
   stores_configs: z.boolean().optional(),
   variables: variablesSchema.optional(),

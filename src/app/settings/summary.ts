@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import type { ProjectModel } from '../compose/model.ts';
+import { mapModelStrings, unescapeText } from '../definition/model-text.ts';
 import { dataFileFormatSchema, pathSettingSchema } from './settings.ts';
 
 /** The key under which `applySettings` stores its summary in the model that it returns. */
@@ -51,16 +52,20 @@ const pathSchema = z.object({
   path: z.string(),
   /** Each mount of it, as `SERVICE:/PATH`. */
   mounts: listOf(z.string()),
-  protection: z.enum(['replicated', 'per-node', 'cache', 'release', 'host', 'external', 'undecided']),
+  protection: z.enum(['replicated', 'code', 'per-node', 'cache', 'release', 'host', 'external', 'undecided']),
   /** True if the path holds data that a deploy, a move or a failover would leave behind. */
   unprotected: z.boolean(),
   /** The full name of the volume that stores it. */
   volume: z.string().optional(),
+  /** Its path in that volume. Absent if it is the whole volume. */
+  part: z.string().optional(),
+  /** For `code`, which is replicated and which deploys update: the path relative to the root of the source. */
+  source: z.string().optional(),
   /** The directory that fills the volume when it is created, relative to the root of the source. */
   seed: z.string().optional(),
   /** True if that directory is missing or has no files. It may still determine the volume's owner. */
   seedIsEmpty: z.boolean().optional(),
-  /** Set if the volume stores a single file. `seed` is then that file. */
+  /** Set if the path is a single file with data. `seed` is then that file. */
   file: dataFileSchema.optional(),
 });
 export type SummaryPath = z.output<typeof pathSchema>;
@@ -133,3 +138,7 @@ export type AppSummary = z.output<typeof appSummarySchema>;
 export function summaryOf(model: ProjectModel | undefined): AppSummary | undefined {
   return appSummarySchema.safeParse(model?.[SUMMARY_KEY]).data;
 }
+
+/** Returns the paths in the summary of a model in which `$` is escaped, such as a pinned one. */
+export const summaryPathsOf = (model: ProjectModel | undefined): SummaryPath[] =>
+  mapModelStrings(summaryOf(model)?.paths ?? [], unescapeText);

@@ -78,7 +78,7 @@ async function checkForUp(
   const warnings = [...result.warningDetails, ...ignoredShellWarnings(result.summary, analysis.variables)];
   // The model determines which paths are uploaded.
   if (config !== undefined) {
-    const paths = await uploadPathsOf(source.root, analysis, []);
+    const paths = await uploadPathsOf(source.root, analysis, undefined);
     const upload = await checkUpload(source.root, paths, signal);
     problems.push(...upload.problems);
     warnings.push(...upload.warnings);

@@ -65,6 +65,7 @@ export async function analyzeDirectory(
       finds_data_files: !app.isImport,
       keeps_host_network: true,
       own_proxy_network: true,
+      whole_mounts: !app.isImport,
       stores_configs: !app.isImport,
     };
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;

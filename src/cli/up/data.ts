@@ -5,10 +5,9 @@ import { APP_HELP } from '../options.ts';
 import { addUpOperationFlags, runSettingsChange } from './change.ts';
 
 const addHelp = `
-Stops the app, copies the current content of each path into a replicated volume,
-and starts the app again. Later deploys leave that data unchanged.
+Stores each path in a replicated volume, with its current content. Later deploys
+leave that data unchanged, even if the source has other files there.
 
-\`covey status\` reports the files that an app writes into its release directory.
 This command deploys the running commit as \`covey up --data\` would, and works
 from any directory.
 
@@ -16,8 +15,8 @@ Example:
   covey volume add shop ./db.sqlite3 ./public/uploads`;
 
 const ignoreHelp = `
-Each deploy, move and failover then replaces the paths with the source's
-version, without a question. This command does so too. It has the effect of
+Deploys then replace the paths with the source's version, without a question,
+and discard what the app has written there. It has the effect of
 \`covey up --release-path\`, and works from any directory.
 
 Example:
@@ -25,7 +24,7 @@ Example:
 
 export function addDataCommand(): Command {
   return pathsCommand('add', 'data')
-    .description("store files or directories next to an app's code in replicated volumes")
+    .description("keep deploys from changing files or directories next to an app's code")
     .addHelpText('after', addHelp);
 }
 

@@ -29,7 +29,7 @@ import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } f
 import type { UpFlags } from './up-flags.ts';
 import { type PreparedUpload, prepareUpload } from './upload/prepare-upload.ts';
 import { sendUpload } from './upload/send-upload.ts';
-import { uploadPathsOf } from './upload-selection.ts';
+import { isStoredIn, type StoredData, uploadPathsOf } from './upload-selection.ts';
 
 /**
  * `covey up [DIR]`: analyzes the directory, uploads it, and deploys the upload.
@@ -66,9 +66,8 @@ export async function upFromDirectory(
     );
     if (stored === undefined) assertCanConfirm(flags);
     const { root } = source;
-    const volumes = stored?.volumes ?? [];
     // This comes first, so that a file edited during the upload is never treated as deployed.
-    const uploadWithoutData = await commitWithoutData(root, analysis, volumes, signal);
+    const uploadWithoutData = await commitWithoutData(root, analysis, stored, signal);
     const { prepared, inVolumes, envInBuilds } = await prepareDirectory(root, analysis, stored, signal);
 
     const origin = await readLocalOrigin(root, prepared.digest, signal);
@@ -170,7 +169,7 @@ export async function prepareDirectory(
   stored: SettingsReply | undefined,
   signal: AbortSignal,
 ): Promise<{ prepared: PreparedUpload; inVolumes: DirectoryInVolume[]; envInBuilds: boolean }> {
-  const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, stored?.volumes ?? []);
+  const { inVolumes, ...paths } = await uploadPathsOf(root, analysis, stored);
   await assertSeedsAreIdle(root, paths.data, signal);
   // An older app's `COPY . .` has never had the values, and its image may serve the copied files.
   const envInBuilds = stored === undefined || stored.source?.envInBuilds === true;
@@ -210,14 +209,15 @@ export async function uploadSource(
 async function commitWithoutData(
   root: string,
   analysis: DirectoryAnalysis,
-  existing: readonly string[],
+  existing: StoredData | undefined,
   signal: AbortSignal,
 ): Promise<string> {
   const paths = analysis.result.summary?.paths ?? [];
-  const seeded = paths.flatMap(({ seed, volume = '' }) =>
-    seed && !existing.includes(volume) ? [volume] : [],
-  );
+  const seeded = paths.filter((path) => path.seed && !isStoredIn(existing, path));
   if (seeded.length === 0) return '';
-  const selection = await uploadPathsOf(root, analysis, [...existing, ...seeded]);
+  const selection = await uploadPathsOf(root, analysis, {
+    volumes: [...(existing?.volumes ?? []), ...seeded.flatMap(({ volume }) => volume ?? [])],
+    paths: [...(existing?.paths ?? []), ...seeded.map(({ path }) => ({ path, use: 'data' }))],
+  });
   return (await prepareUpload(root, selection, signal)).commit;
 }

@@ -20,6 +20,8 @@ export interface DirectoryInVolume {
   /** Relative to the root of the source. */
   directory: string;
   volume: string;
+  /** Set if it is only this path of the volume. */
+  part?: string;
   /** Each mount of the volume, as `SERVICE:/PATH`. */
   mounts: readonly string[];
   /** Set if `directory` is a data file, which the volume contains under its name. */
@@ -53,9 +55,11 @@ export async function describeLocalDataChanges(
   directories: readonly DirectoryInVolume[],
 ): Promise<string[]> {
   const notes: string[] = [];
-  for (const { directory, volume, mounts, file } of directories) {
+  for (const { directory, volume, part = '', mounts, file } of directories) {
     const places = mounts.flatMap((mount) => parseServiceMount(mount) ?? []);
-    const read = (path: string) => readRemotePath(session, { app, volume, path });
+    const base = file ? posix.dirname(part) : part;
+    const read = (path: string) =>
+      readRemotePath(session, { app, volume, path: posix.join('/', base, path).slice(1) });
     const local = {
       directory: join(root, file ? posix.dirname(directory) : directory),
       only: file && posix.basename(directory),

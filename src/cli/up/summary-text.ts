@@ -34,6 +34,7 @@ const PORT_REACH: Readonly<Record<string, string>> = {
 
 const PROTECTION: Readonly<Record<string, string>> = {
   replicated: 'replicated',
+  code: 'replicated',
   'per-node': 'one volume on each node',
   cache: 'cache: not replicated or backed up',
   release: 'part of the release: each deploy replaces it',
@@ -129,10 +130,11 @@ function pathRows(path: PrintablePath, options: SummaryTextOptions): string[][] 
 function protectionText(path: PrintablePath, { hasReplica = true, isNewVolume }: SummaryTextOptions): string {
   const { protection, unprotected, seed, seedIsEmpty, volume = '' } = path;
   const text =
-    protection === 'replicated' && !hasReplica
+    ['replicated', 'code'].includes(protection) && !hasReplica
       ? 'on the master only (no replica)'
       : (PROTECTION[protection] ?? protection);
   if (unprotected) return `NOT PROTECTED, ${text}`;
+  if (protection === 'code') return `${text}, each deploy updates the source's files`;
   if (protection !== 'replicated' || isNewVolume?.(volume) === false) return text;
   if (seed && isConfigSeed(seed)) return `${text}, follows its content until it is edited`;
   return `${text}, ${seed && !seedIsEmpty ? 'filled once from the source' : 'starts empty'}`;

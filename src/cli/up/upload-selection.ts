@@ -33,20 +33,31 @@ interface SelectionInput {
   /** The model, with the settings applied. */
   config: ProjectModel | undefined;
   paths: readonly SummaryPath[];
-  /** The full names of the app's existing volumes. */
-  volumes: readonly string[];
+  app: StoredData | undefined;
 }
+
+/** The full names of an app's volumes, and its path settings. */
+export interface StoredData {
+  volumes: readonly string[];
+  paths: readonly { path: string; use: string }[];
+}
+
+/** Whether the app already has the data of a path, so that the upload need not fill it. */
+export const isStoredIn = (app: StoredData | undefined, { path, volume = '', part }: SummaryPath): boolean =>
+  (part === undefined
+    ? app?.volumes.includes(volume)
+    : app?.paths.some((each) => each.path === path && each.use === 'data')) ?? false;
 
 const VOLUME_PROTECTIONS: readonly string[] = ['replicated', 'per-node', 'cache'];
 
 /**
  * Returns the paths for the upload of an analyzed directory.
- * @param volumes the full names of the app's existing volumes
+ * @param app undefined for a new app
  */
 export async function uploadPathsOf(
   root: string,
   { result, config, settings, variables }: DirectoryAnalysis,
-  volumes: readonly string[],
+  app: StoredData | undefined,
 ): Promise<Omit<SelectedUploadPaths, 'omitted'> & Pick<UploadPaths, 'omit' | 'envFiles'>> {
   const { omitted, ...selection } = selectUploadPaths({
     root,
@@ -54,7 +65,7 @@ export async function uploadPathsOf(
     settings: { ...settings, paths: result.summary?.resolvedPaths ?? settings.paths },
     config,
     paths: result.summary?.paths ?? [],
-    volumes,
+    app,
   });
   const stored = (variables.changes.files ?? []).flatMap(({ path }) => path ?? []);
   const imported = variables.files.filter((file) => !stored.includes(file));
@@ -67,7 +78,7 @@ export async function uploadPathsOf(
 
 /** Leaves out each data directory, unless it fills a volume that does not exist yet. */
 export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
-  const { root, settings, config, paths, volumes } = input;
+  const { root, settings, config, paths, app } = input;
   const inSource = (path: string): string[] => {
     const relative = pathInRoot(root, posix.resolve(root, settings.path, path));
     return relative === undefined ? [] : [relative];
@@ -79,7 +90,7 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
           (each) => pathInRoot(posix.join(root, each), posix.join(root, settings.path)) === undefined,
         )
       : [];
-  const exists = ({ volume = '' }: SummaryPath) => volumes.includes(volume);
+  const exists = (path: SummaryPath) => isStoredIn(app, path);
   const data = paths.flatMap((path) => (path.seed && !exists(path) ? [path.seed] : []));
   const stored = [
     ...paths.filter(({ protection }) => VOLUME_PROTECTIONS.includes(protection)),
@@ -104,15 +115,20 @@ export function selectUploadPaths(input: SelectionInput): SelectedUploadPaths {
     writable: writableMountsOf(config).flatMap((mount) =>
       inSource(mount.path).map((path) => ({ ...mount, path })),
     ),
-    inVolumes: paths.filter(exists).flatMap((path) =>
-      // A named volume that is bound to a directory has that directory only as its seed.
-      (path.seed === undefined ? directoryOf(path) : [path.seed]).map((directory) => ({
-        directory,
-        volume: path.volume ?? '',
-        mounts: path.mounts,
-        ...(path.file && { file: path.file }),
-      })),
-    ),
+    inVolumes: paths
+      .filter(
+        (path) => path.protection !== 'code' && exists(path) && app?.volumes.includes(path.volume ?? ''),
+      )
+      .flatMap((path) =>
+        // A named volume that is bound to a directory has that directory only as its seed.
+        (path.seed === undefined ? directoryOf(path) : [path.seed]).map((directory) => ({
+          directory,
+          volume: path.volume ?? '',
+          mounts: path.mounts,
+          ...(path.part && { part: path.part }),
+          ...(path.file && { file: path.file }),
+        })),
+      ),
   };
 }
 

@@ -1,7 +1,8 @@
 import { posix } from 'node:path';
 import { hasKeyTrait } from '../../app/compose/keys.ts';
-import type { ProjectModel, ProjectService } from '../../app/compose/model.ts';
+import type { ProjectModel, ProjectMount, ProjectService } from '../../app/compose/model.ts';
 import { allowedHostsOf } from '../../app/definition/allowed-hosts.ts';
+import { escapeText } from '../../app/definition/model-text.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../app/settings/data/file-volumes.ts';
 import { subpathOf } from '../../app/settings/data/mount-paths.ts';
 import { asObject } from '../../lib/json.ts';
@@ -37,6 +38,8 @@ export interface CopyPaths {
   release: { original: string; copy: string };
   /** Full volume name -> the directory with its data. All other volumes start empty. */
   volumes: ReadonlyMap<string, string>;
+  /** The Docker volume of a part -> its path in one of those directories. */
+  parts?: ReadonlyMap<string, string>;
   /** The directory that contains the secret files of each project. */
   secrets: string;
   /** The path of an empty file. */
@@ -104,10 +107,17 @@ export function createIsolatedCopy(
     );
   const onMissing = (path: string) => missing.add(path);
   const rule = isolatedServiceRule({ dir: paths.release.original, written: [], mapPath, onMissing });
+  // A part may be a file, which the `local` driver cannot provide.
+  const mountPart = (mount: ProjectMount): ProjectMount => {
+    const path = mount.type === 'volume' && paths.parts?.get(volumes?.[mount.source ?? '']?.name ?? '');
+    const { volume: _, ...others } = mount;
+    return path ? { ...others, type: 'bind', source: escapeText(path) } : mount;
+  };
   const warnings: Problem[] = [];
   const entries = Object.entries(services).map(([name, declared]) => {
     const context = { use: 'copy' as const, path: `services.${name}`, warnings, refusals: [] };
     const isolated = rule(declared, context) as ProjectService;
+    isolated.volumes &&= isolated.volumes.map(mountPart);
     if (stoppedServices.includes(name)) isolated.scale = 0;
     // The app may connect to these container names. They become aliases, because the live app's
     // containers may have the names on this node.

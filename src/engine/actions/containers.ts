@@ -34,6 +34,7 @@ import {
 } from './partial/replacement.ts';
 import { earlierFaultsOf, faultsFieldOf } from './readiness/earlier-faults.ts';
 import { FAILOVER_STARTUP_MS } from './readiness/failover-readiness.ts';
+import { updateStoredCode } from './release-files.ts';
 import { startCreatedContainers } from './start-created.ts';
 import { restartRelease, startUnblockedContainers } from './start-dependents.ts';
 import { type RegainImage, startRelease } from './start-release.ts';
@@ -176,7 +177,11 @@ export const startStep = defineNodeStep({
     action.writes ? { ...action, writes: withSnapshotsOfStep(action.writes, results) } : action,
   run: async (deps: StartDeps, action, options) => {
     const { folder, project, only, underscores, services, created, partial, isFailover } = action;
-    const warnings = await updateConfigsOfRelease(deps.compose, action, options.signal);
+    // The volumes may come from a snapshot or from another app.
+    const warnings = [
+      ...(await updateStoredCode(deps.store, folder, options)),
+      ...(await updateConfigsOfRelease(deps.compose, action, options.signal)),
+    ];
     const startedAt = performance.now();
     if (partial) await startReplacements(deps, { folder, project }, partial, options);
     else if (

@@ -16,6 +16,8 @@ export const filledVolumeSchema = z.object({
   nested: z.array(z.string()),
   /** Set if the volume stores a single file. `seed` is then that file. */
   file: dataFileSchema.optional(),
+  /** Set if the volume stores code: its root as the settings spell it, and relative to the release directory. */
+  code: z.object({ path: z.string(), source: z.string() }).optional(),
 });
 export type FilledVolume = z.output<typeof filledVolumeSchema>;
 

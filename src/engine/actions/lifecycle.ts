@@ -18,6 +18,7 @@ import { type ActionOptions, createLineReporter } from './action.ts';
 import type { ComposeDeps } from './containers.ts';
 import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { updateStoredCode } from './release-files.ts';
 import { preventAutomaticStart, restoreRestartPolicies } from './restart-policies.ts';
 import { serviceContainers } from './service-containers.ts';
 import { restartRelease } from './start-dependents.ts';
@@ -31,6 +32,7 @@ import {
 
 interface ResumeDeps extends ComposeDeps {
   regainImage: RegainImage;
+  store: Parameters<typeof updateStoredCode>[0];
   secrets: Pick<SecretFiles, 'directory' | 'findStored'>;
 }
 
@@ -78,7 +80,10 @@ export const resumeStep = defineNodeStep({
   run: async (deps: ResumeDeps, { kind: _, ...selection }, options) => {
     await refreshSecretVariables(deps.secrets, selection, options.signal);
     const before = await serviceContainers(deps.engine, selection, options.signal);
-    const warnings = await updateConfigsOfRelease(deps.compose, selection, options.signal);
+    const warnings = [
+      ...(await updateStoredCode(deps.store, selection.folder, options)),
+      ...(await updateConfigsOfRelease(deps.compose, selection, options.signal)),
+    ];
     await startSelection(deps, selection, options);
     warnings.push(...(await addressWarningsOf(deps, selection, before, options.signal)));
     return warnings.length > 0 ? warningFields(warnings) : undefined;

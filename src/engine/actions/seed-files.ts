@@ -14,7 +14,9 @@ import type { NumericUser } from '../../docker/image-user.ts';
 import type { MountAccess } from '../../docker/mount-access.ts';
 import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { isPathWithin } from '../../lib/file-copy/entries.ts';
 import { ifExists } from '../../lib/files.ts';
+import { parseVolumePart } from '../../lib/volume-parts.ts';
 import { assertCopyable } from '../../volumes/copy.ts';
 import { createDirectoryInside, type FilledVolume } from './filled-volumes.ts';
 import { completeDataFile, copySourceFile } from './seed-data-file.ts';
@@ -29,6 +31,8 @@ export interface SeedRequest {
   /** Set if `seed` is a single file. */
   file?: FilledVolume['file'];
   volume: string;
+  /** Set if `seed` fills only this path of the volume. */
+  part?: string | undefined;
   /** A tenant's files lose their setuid and setgid bits. */
   isTenant: boolean;
   mountAccess: Pick<MountAccess, 'imageUser'>;
@@ -107,15 +111,19 @@ async function resolveSeed(releaseDir: string, seed: string): Promise<string | u
 
 /** Returns the users of the services that write to a volume, or else of those that read it. */
 async function usersOfVolume(
-  { releaseDir, volume, mountAccess }: SeedRequest,
+  { releaseDir, volume, part = '', mountAccess }: SeedRequest,
   signal: AbortSignal,
 ): Promise<NumericUser[]> {
   const { services = {}, volumes } = (await readPinnedModel(releaseDir)) ?? {};
-  const mounting = Object.values(services).flatMap((service) =>
-    (service.volumes ?? [])
-      .filter(({ source }) => volumes?.[source ?? '']?.name === volume)
-      .map((mount) => ({ service, isWriter: !mount.read_only })),
+  const around = Object.values(services).flatMap((service) =>
+    (service.volumes ?? []).flatMap((mount) => {
+      const mounted = parseVolumePart(volumes?.[mount.source ?? '']?.name ?? '');
+      const shows = mounted.volume === volume && isPathWithin(mounted.part, part);
+      return shows ? { service, isWriter: !mount.read_only, isOwn: mounted.part === part } : [];
+    }),
   );
+  // A service that mounts the path itself comes first, because the first user becomes the owner.
+  const mounting = around.toSorted((one, other) => Number(other.isOwn) - Number(one.isOwn));
   const writers = mounting.filter(({ isWriter }) => isWriter);
   const users: NumericUser[] = [];
   for (const { service } of writers.length > 0 ? writers : mounting) {

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import type { MountAccess } from '../../docker/mount-access.ts';
+import { fillFromSource } from './data-parts.ts';
 import { createFilledVolume, filledVolumeSchema, removeFilledVolumes } from './filled-volumes.ts';
 import { defineNodeStep } from './kind.ts';
-import { copySeed } from './seed-files.ts';
 import type { VolumeDeps } from './volume-undo.ts';
 
 /**
@@ -23,15 +23,13 @@ export const seedStep = defineNodeStep({
   ) => {
     for (const volume of volumes) {
       report(volume.name);
-      const request = {
-        releaseDir: folder,
-        seed: volume.seed,
-        file: volume.file,
-        volume: volume.name,
-        isTenant,
-        mountAccess,
-      };
-      await createFilledVolume(store, volume, (into) => copySeed(request, into, signal), signal);
+      const seeding = { releaseDir: folder, isTenant, mountAccess };
+      await createFilledVolume(
+        store,
+        volume,
+        (into) => fillFromSource(seeding, volume, into, signal),
+        signal,
+      );
     }
   },
   undo: (deps, { volumes }, _result, { signal }) => removeFilledVolumes(deps, volumes, signal),

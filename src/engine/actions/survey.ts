@@ -121,6 +121,8 @@ export const surveyResult = z.object({
             type: z.enum(['volume', 'bind']),
             source: z.string(),
             target: z.string(),
+            /** Set if only this path of the volume is mounted. */
+            part: z.string().optional(),
             writable: z.boolean(),
             isAnonymous: z.boolean(),
           }),
@@ -313,6 +315,7 @@ function mountsOf(containers: readonly Container[]): NodeSurvey['mounted'] {
         type: mount.volume ? ('volume' as const) : ('bind' as const),
         source: mount.volume ? (mount.name ?? '') : normalizeMountPath(mount.source),
         target: mount.target ?? '',
+        ...(mount.part && { part: mount.part }),
         writable: mount.writable,
         isAnonymous: writableAnonymousVolumes([{ ...container, mounts: [mount] }]).length > 0,
       }));

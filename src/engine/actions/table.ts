@@ -36,6 +36,7 @@ import { linksStep, pauseClientsStep } from './links.ts';
 import { compareStep } from './partial/compare.ts';
 import { detachStep, prepareStep } from './partial/prepare.ts';
 import { baselineStep } from './readiness/baseline.ts';
+import { fileConflictsStep, filesStep } from './release-files.ts';
 import { renameFinishStep, renamePrepareStep } from './rename-node.ts';
 import { renameSecretsStep } from './rename-secrets.ts';
 import { renameVolumesStep } from './rename-volumes.ts';
@@ -49,7 +50,7 @@ import { surveyStep } from './survey.ts';
 import { writesStep } from './writes.ts';
 
 export const checkoutSteps = stepGroup(fetchStep, grantedAccessStep, addedAccessStep, inspectStep);
-export const surveySteps = stepGroup(surveyStep, writesStep);
+export const surveySteps = stepGroup(surveyStep, writesStep, fileConflictsStep);
 export const imageSteps = stepGroup(buildStep, pruneStep, retainStep, imageVolumesStep, compareStep);
 export const databaseSteps = stepGroup(databasesStep, convertStep);
 export const containerSteps = stepGroup(
@@ -80,6 +81,7 @@ export const volumeSteps = stepGroup(
   importStep,
   seedStep,
   copyStep,
+  filesStep,
   saveLastStateStep,
 );
 export const transferSteps = stepGroup(sendStep, expectStep, dropStep);

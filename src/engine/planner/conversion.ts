@@ -11,6 +11,7 @@ import { createWarning } from '../../lib/warnings.ts';
 import type { PlanBuilder } from '../plan.ts';
 import type { DeployInput, FullReplacementInput, StopFirstInput } from './deploy-input.ts';
 import { newDataVolumes } from './volume-filling.ts';
+import { volumeMergesOf } from './volume-merging.ts';
 
 /** Replaces the hold before the stop, because a conversion takes longer than clients would wait. */
 export function addConversionCutover(steps: PlanBuilder, input: FullReplacementInput, old: AppRecord): void {
@@ -93,7 +94,8 @@ export function addConvertedReplica(steps: PlanBuilder, input: DeployInput): voi
   const { conversions, record, live } = input;
   const { master, slave } = record;
   const volumes = record.volumes.filter((volume) => replicationIntervalMs(record, volume) > 0);
-  if (conversions === undefined || slave === null || !live.includes(slave) || volumes.length === 0) return;
+  const isConverted = conversions !== undefined || volumeMergesOf(input).length > 0;
+  if (!isConverted || slave === null || !live.includes(slave) || volumes.length === 0) return;
   const send = { kind: 'send', volumes, to: slave, rounds: 1 } as const;
   steps.add(master, `send the converted data to ${slave}`, send, 'converted');
 }

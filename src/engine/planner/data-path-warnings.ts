@@ -2,7 +2,7 @@ import { generatedVolumeKey, isFilesystemPath } from '../../app/settings/data/mo
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { DeployInput } from './deploy-input.ts';
-import { type NewDataVolume, newDataVolumes } from './volume-filling.ts';
+import { absorbedVolumesOf, type NewDataVolume, newDataVolumes } from './volume-filling.ts';
 
 /** Returns warnings about the data that an app with settings starts or stops replicating, or loses. */
 export function dataPathWarnings(input: DeployInput): Problem[] {
@@ -17,14 +17,14 @@ export function dataPathWarnings(input: DeployInput): Problem[] {
 
 function newVolumeWarnings({
   path: { path, seed, seedIsEmpty },
-  volume: { name: volume },
+  volume: { name: volume, code },
   copy,
 }: NewDataVolume): Problem[] {
   if (copy) {
     const message = `The data of ${path} is copied into volume ${volume}. The app is stopped during the copy, and no longer uses the original afterwards.`;
     return [createWarning('volume-imported', { volume, message })];
   }
-  if (seedIsEmpty) return [];
+  if (seedIsEmpty || code) return [];
   if (seed !== undefined) {
     const message = `Volume ${volume} is new, and starts with the files that the source has in ${path}. Later deploys do not change it.`;
     return [createWarning('volume-seeded', { volume, message })];
@@ -35,8 +35,10 @@ function newVolumeWarnings({
   return [createWarning('volume-starts-empty', { volume, message, fix })];
 }
 
-function lostProtectionWarnings({ existing, identity, record, release }: DeployInput): Problem[] {
-  const before = existing?.record.volumes ?? [];
+function lostProtectionWarnings(input: DeployInput): Problem[] {
+  const { existing, identity, record, release } = input;
+  const absorbed = absorbedVolumesOf(input);
+  const before = (existing?.record.volumes ?? []).filter((volume) => !absorbed.includes(volume));
   return (release.summary?.paths ?? []).flatMap(({ path, volume: current }) => {
     const names = [current, `${identity.project}_${generatedVolumeKey(path)}`];
     const volume = before.find((name) => names.includes(name) && !record.volumes.includes(name));

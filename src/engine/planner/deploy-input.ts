@@ -28,12 +28,16 @@ export type ReleaseData =
    */
   | { from: 'replicas'; fence?: FenceAction | undefined };
 
-/** The data that the running release has written into its directory, or still may. */
+/** The data that the running release has written next to its code, or still may. */
 export interface WritesFinding {
   /** Set if the deploy leaves such data behind. It is the plan's first warning. */
   warning?: Problem;
   /** The action that checks the directory again before the commit, and the node that has it. */
   recheck?: { node: string; action: Action };
+  /** True if the deploy must fail instead of replacing a mounted file that the app has changed. */
+  rejectsConflicts?: boolean;
+  /** The dropped volumes that have nothing but the files of a release. */
+  unwritten?: readonly string[];
 }
 
 /** The findings of `Up` about the new record, for the plan's summary and its last warnings. */
@@ -72,6 +76,7 @@ export interface StopFirstInput extends DeployBase {
   target?: PastRelease | undefined;
   /** True for an update: the same commit with the newest images from the registries. */
   newest?: boolean | undefined;
+  writes?: WritesFinding;
 }
 
 /** The input for replacing everything, which may also move, convert or adapt the data. */
@@ -115,7 +120,6 @@ export interface DeployInput extends RollingUpdateInput {
   selection?: ImageSelection | undefined;
   /** Set if an app with settings gets a new release on its master. */
   comparison?: ReleaseComparison | undefined;
-  writes?: WritesFinding;
   /** The last snapshots of earlier volumes with the release's names, to save as safety snapshots. */
   lastStates?: readonly { node: string; name: string }[];
   /** Whether the last step checks that the app could fail over to its replica node. */

@@ -7,6 +7,7 @@ import { addHold } from './cutover.ts';
 import type { FullReplacementInput } from './deploy-input.ts';
 import { postMigrateScriptOf } from './migrate.ts';
 import { type AddStop, addDataSteps, arrivingVolumes } from './release-data.ts';
+import { addFileUpdate } from './release-files.ts';
 import {
   addHaltAfterScripts,
   addStart,
@@ -31,6 +32,7 @@ export function addFullReplacement(
     .map((volume) => volume.full)
     .filter((full) => !survey.volumes.includes(full) && !arriving.includes(full));
   const data = addDataSteps(steps, input, addStop);
+  addFileUpdate(steps, input);
   const scripts = scriptsOf(input);
   // A tenant's scripts run in one of the app's containers, so the app must be started first.
   const runsInContainer = Boolean(record.owner);

@@ -6,6 +6,7 @@ import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import { addHold } from './cutover.ts';
 import type { DeployBase, DeployInput, StopFirstInput } from './deploy-input.ts';
+import { addFileUpdate } from './release-files.ts';
 import { knownGoodServices } from './release-steps.ts';
 import { addStandIn, type StartFirstDeploy } from './start-first.ts';
 import { confirmedWritesFieldOf, findOtherWriters, finishedServicesOf, hasOwnVolumes } from './undo.ts';
@@ -90,6 +91,7 @@ export function addPartialDeploy(
     addMountCopy(steps, input);
   }
   const snapshotStep = addSnapshot(steps, input, partial, { running, writers });
+  addFileUpdate(steps, input);
   if (changed.length > 0) {
     const names = namesOf(arriving).join(', ');
     const title = names === '' ? 'remove the old containers' : `start ${names}`;

@@ -14,7 +14,7 @@ import { volumesToImport } from './driver-change.ts';
 import { namesOf, type ServiceGroups } from './partial.ts';
 import { containerNamesOf, runsUpdateScript } from './release-steps.ts';
 import type { StartFirstDeploy } from './start-first.ts';
-import { newDataVolumes } from './volume-filling.ts';
+import { copiedPathsOf } from './volume-filling.ts';
 
 const SEVERAL_NODES = 'the app runs on several nodes';
 const HAPROXY = 'the app uses HAPROXY';
@@ -27,7 +27,7 @@ export function findFullRestartReason(input: DeployInput): string | undefined {
   const migration = findDataMigration(input);
   if (migration) return migration;
   if (rollsBackData(input)) return DATA_ROLLBACK;
-  if (volumesToImport(input).length > 0 || newDataVolumes(input).some(({ copy }) => copy))
+  if (volumesToImport(input).length > 0 || copiedPathsOf(input).length > 0)
     return 'data is copied into a new volume';
   return runsOnSeveralNodes(input) ? SEVERAL_NODES : undefined;
 }

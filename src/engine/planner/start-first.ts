@@ -1,7 +1,8 @@
 import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
-import type { DeployBase } from './deploy-input.ts';
+import type { DeployBase, StopFirstInput } from './deploy-input.ts';
+import { addFileUpdate } from './release-files.ts';
 
 /** Describes a start-first deploy: the services to start, and the containers that they replace. */
 export interface StartFirstDeploy {
@@ -19,7 +20,7 @@ export interface StartFirstDeploy {
 /** Adds the steps of a start-first deploy up to the commit. */
 export function addStartFirst(
   steps: PlanBuilder,
-  input: DeployBase,
+  input: StopFirstInput,
   startFirst: StartFirstDeploy,
 ): ReleaseSources['data'] {
   const { identity, releaseDir, record, survey } = input;
@@ -29,6 +30,7 @@ export function addStartFirst(
   const deployment = { folder: releaseDir, project };
   const keep = { kind: 'keep', volumes } as const;
   const snapshotStep = volumes.length > 0 ? steps.add(master, 'take a snapshot of each volume', keep) : '';
+  addFileUpdate(steps, input);
   const existingServices = new Set(survey.containers.map(({ service }) => service));
   const counts = startFirst.services.map((service) => [service, existingServices.has(service) ? 2 : 1]);
   const scale = Object.fromEntries(counts);

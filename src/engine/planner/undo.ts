@@ -13,6 +13,7 @@ import type { NodeSurvey } from '../actions/survey.ts';
 import type { Step } from '../plan.ts';
 import type { DeployBase, FullReplacementInput, StopFirstInput } from './deploy-input.ts';
 import { volumesToImport } from './driver-change.ts';
+import { extendedVolumesOf } from './volume-merging.ts';
 
 /** Returns the services that have completed. A task has no container if an earlier undo has skipped it. */
 export const finishedServicesOf = (services: readonly string[], { containers }: NodeSurvey): string[] =>
@@ -76,7 +77,7 @@ export function confirmedWritesFieldOf(
       ? action.volumes
       : [],
   );
-  const discarded = [...new Set([...newVolumes, ...reverted])].filter(
+  const discarded = [...new Set([...newVolumes, ...reverted, ...extendedVolumesOf(input)])].filter(
     (volume) => !jointlyWritten.includes(volume),
   );
   return {

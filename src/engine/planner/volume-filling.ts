@@ -10,14 +10,19 @@ import {
   parseServiceMount,
   subpathOf,
 } from '../../app/settings/data/mount-paths.ts';
+import { codeVolumesOf, partOf, volumeKeyOf } from '../../app/settings/data/whole-mounts.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { isPathWithin } from '../../lib/file-copy/entries.ts';
+import { CODE_PART } from '../../lib/volume-parts.ts';
 import type { CopyAction } from '../actions/copy-mounts.ts';
+import { EMPTY_SEED } from '../actions/data-parts.ts';
 import type { FilledVolume } from '../actions/filled-volumes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
 import type { StopFirstInput } from './deploy-input.ts';
+import { extendedVolumesOf, volumeMergesOf } from './volume-merging.ts';
 
 type CopySource = Pick<CopyAction['volumes'][number], 'from' | 'image' | 'inContainer'>;
 
@@ -51,26 +56,49 @@ export function newDataVolumes(input: StopFirstInput): NewDataVolume[] {
   const copied = copiedVolumesOf(input)?.pairs.map(({ target }) => target) ?? [];
   const taken = [...survey.volumes, ...restored, ...copied, ...shared, ...(existing?.record.volumes ?? [])];
   const paths = release.summary?.paths ?? [];
+  const merges = volumeMergesOf(input);
   return paths.flatMap((path) => {
-    const { volume: name } = path;
+    const { volume: name, source } = path;
+    const [code] = codeVolumesOf([path]).map((root) => ({ path: root.path, source: root.source }));
+    // Only the outermost path of a volume fills it.
+    if (path.part !== undefined && code === undefined) return [];
     // An import fills the volumes with the data of the old host.
-    const seed = record.importing ? undefined : seedOf(input, path);
+    const seed = record.importing ? undefined : (source ?? seedOf(input, path));
     if (name === undefined || !record.volumes.includes(name) || taken.includes(name)) return [];
     const volume = {
       name,
       copyOnWrite: !release.volumes.find(({ full }) => full === name)?.noCopyOnWrite,
       nested: paths.flatMap(
-        (other) => (other.volume && !other.file && subpathOf(path.path, other.path)) || [],
+        (other) =>
+          (!code &&
+            other.volume &&
+            other.volume !== name &&
+            !other.file &&
+            subpathOf(path.path, other.path)) ||
+          [],
       ),
       ...(seed !== undefined && { seed }),
       ...(path.file && { file: path.file }),
+      ...(code && { code }),
     };
-    return [{ path, volume, copy: record.importing ? undefined : findCopySource(input, path) }];
+    // The running release may have only some of the paths inside it.
+    const hasParts =
+      merges.some(({ to }) => to.volume === name) || (code && writesInside(input, code.source));
+    const copy = findCopySource(input, path) ?? (hasParts ? {} : undefined);
+    return [{ path, volume, copy: record.importing ? undefined : copy }];
   });
 }
 
-/** No source has this directory. Like any missing seed, it yields an empty volume that the service's user owns. */
-const EMPTY_SEED = '.git/covey-empty';
+/** Whether the running release can write to a path of its directory that is inside `source`. */
+function writesInside({ survey, oldSurvey = survey, releaseDir }: StopFirstInput, source: string): boolean {
+  return (oldSurvey.mounted ?? [])
+    .flatMap(({ mounts }) => mounts)
+    .some((mount) => {
+      const release = mountedReleaseOf({ mounts: [mount] }, releaseDir);
+      const path = release && mount.writable && subpathOf(posix.join(release, source), mount.source);
+      return path && !path.startsWith('.git/');
+    });
+}
 
 /** Returns undefined for a plain or anonymous volume, which gets its files and its owner from the image. */
 function seedOf(input: StopFirstInput, { path, seed, volume }: SummaryPath): string | undefined {
@@ -88,19 +116,26 @@ function findCopySource(input: StopFirstInput, path: SummaryPath): CopySource | 
   // started with the same project name.
   const readable = mounts.filter(({ type }) => type === 'volume' || !input.record.owner);
   const candidates = [...directorySources(input, path, readable), ...replacedVolumes(input, path, readable)];
-  const [closest] = candidates.sort((one, other) => one.subpath.length - other.subpath.length);
+  const [closest] = candidates.sort((one, other) => other.depth - one.depth);
   if (closest === undefined) return undefined;
-  const { type, source, imageId, container, target } = closest.mount;
+  const { type, source, imageId, container, target, part = '' } = closest.mount;
   return {
     from: { type, source, subpath: closest.subpath },
     image: retainedImageName(input.identity.project, imageId),
-    ...(path.file && { inContainer: { name: container, path: posix.join(target, closest.subpath) } }),
+    ...(path.file && {
+      inContainer: {
+        name: container,
+        path: posix.join(target, posix.relative(`/${part}`, `/${closest.subpath}`)),
+      },
+    }),
   };
 }
 
 interface Candidate {
   mount: RunningMount;
   subpath: string;
+  /** The mount that is closest to the path has the highest. */
+  depth: number;
 }
 
 const generatedName = ({ identity }: StopFirstInput, path: string) =>
@@ -109,7 +144,7 @@ const generatedName = ({ identity }: StopFirstInput, path: string) =>
 /** Finds a directory in a bind mount, or in the volume of a directory that contains it. */
 function directorySources(
   input: StopFirstInput,
-  { path }: SummaryPath,
+  { path, file }: SummaryPath,
   mounts: readonly RunningMount[],
 ): Candidate[] {
   const { existing, record, root, identity } = input;
@@ -127,11 +162,18 @@ function directorySources(
   return names.flatMap((_, index) => {
     const directory = names.slice(0, index + 1).join('/');
     if (directory === '' || (directory !== path && isSystemPath(directory))) return [];
-    return mounts
-      .filter((mount) =>
-        mount.type === 'bind' ? isBindOf(mount, directory) : mount.source === generatedName(input, directory),
-      )
-      .map((mount) => ({ mount, subpath: names.slice(index + 1).join('/') }));
+    const subpath = names.slice(index + 1).join('/');
+    const code = { path: directory, isCode: true };
+    return mounts.flatMap((mount): Candidate[] => {
+      if (mount.type === 'bind') return isBindOf(mount, directory) ? [{ mount, subpath, depth: index }] : [];
+      const isCode = mount.source === `${identity.project}_${volumeKeyOf(code)}`;
+      if (!isCode && mount.source !== generatedName(input, directory)) return [];
+      const inVolume = isCode ? partOf(path, code) : subpath;
+      // A data file is read through the container.
+      return file && !isPathWithin(mount.part ?? '', inVolume)
+        ? []
+        : [{ mount, subpath: inVolume, depth: index }];
+    });
   });
 }
 
@@ -145,7 +187,7 @@ function replacedVolumes(
   mounts: readonly RunningMount[],
 ): Candidate[] {
   const isConverted = !isFilesystemPath(path.path) && path.volume === generatedName(input, path.path);
-  return path.mounts.flatMap((name) => {
+  return (path.protection === 'code' ? [] : path.mounts).flatMap((name) => {
     const at = parseServiceMount(name);
     return mounts
       .filter(
@@ -154,18 +196,38 @@ function replacedVolumes(
       .filter(
         ({ isAnonymous, source }) => isAnonymous || isConverted || source === generatedName(input, name),
       )
-      .map((mount) => ({ mount, subpath: '' }));
+      .map((mount) => ({ mount, subpath: '', depth: path.path.split('/').length - 1 }));
   });
+}
+
+/** Returns the paths whose volumes get data of the running release, which has to stop for that. */
+export function copiedPathsOf(input: StopFirstInput): string[] {
+  const extended = extendedVolumesOf(input);
+  const roots = input.release.summary?.paths ?? [];
+  return [
+    ...newDataVolumes(input).flatMap(({ path, copy }) => (copy ? path.path : [])),
+    ...extended.flatMap((volume) => roots.find((each) => each.volume === volume)?.path ?? []),
+  ];
+}
+
+/** Returns the dropped volumes whose whole content the deploy copies into others. */
+export function absorbedVolumesOf(input: StopFirstInput): string[] {
+  const switched = newDataVolumes(input).flatMap(({ volume, copy }) => {
+    const { type, source = '', subpath } = copy?.from ?? {};
+    // The same path is now data instead of code, or the reverse.
+    return type === 'volume' && subpath === (volume.code ? '' : CODE_PART) ? source : [];
+  });
+  return [...switched, ...volumeMergesOf(input).map(({ from }) => from.volume)];
 }
 
 /** @throws CoveyError `refused` if a deploy both moves the app and has to copy data on its old master */
 export function assertCopiesStayOnNode(input: StopFirstInput): void {
   const from = input.existing?.record.master;
-  const copied = newDataVolumes(input).filter(({ copy }) => copy);
+  const copied = copiedPathsOf(input);
   if (from === input.record.master || copied.length === 0) return;
   throw new CoveyError(
     'refused',
-    `${input.identity.name} cannot move yet: the data of ${copied.map(({ path }) => path.path).join(', ')} on ${from} has to be copied into a volume first.`,
+    `${input.identity.name} cannot move yet: the data of ${copied.join(', ')} on ${from} has to be copied into a volume first.`,
     { hint: `Deploy this release on ${from}. Then move the app.` },
   );
 }
@@ -191,7 +253,8 @@ export function addSeed(steps: PlanBuilder, input: StopFirstInput): void {
  * then. The step is also needed without a copy, because its undo brings back anonymous volumes.
  */
 export function addMountCopy(steps: PlanBuilder, input: StopFirstInput): void {
-  const { releaseDir, identity, record, survey } = input;
+  const { releaseDir, identity, record, survey, existing, root } = input;
+  const merges = volumeMergesOf(input);
   const { project } = identity;
   // A copy from outside the source has no seed, so that its files keep their owners.
   const volumes = newDataVolumes(input).flatMap(({ path, volume, copy }) =>
@@ -205,14 +268,18 @@ export function addMountCopy(steps: PlanBuilder, input: StopFirstInput): void {
       ? []
       : [{ ...container, image: retainedImageName(project, imageId), volumes: own }];
   });
-  if (volumes.length === 0 && anonymous.length === 0) return;
-  const title = volumes.length > 0 ? 'copy the data into its new volumes' : 'record the anonymous volumes';
+  const copiesData = volumes.length > 0 || merges.length > 0;
+  if (!copiesData && anonymous.length === 0) return;
+  const title = copiesData ? 'copy the data into its new volumes' : 'record the anonymous volumes';
   steps.add(record.master, title, {
     kind: 'copy',
     folder: releaseDir,
     project,
     volumes,
     anonymous,
+    ...(existing &&
+      volumes.some(({ code }) => code) && { before: deployDirectory(root, identity.name, existing.record) }),
+    ...(merges.length > 0 && { merges }),
     isTenant: Boolean(record.owner),
   });
 }

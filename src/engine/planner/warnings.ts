@@ -12,6 +12,7 @@ import { droppedVolumes } from './release-steps.ts';
 import { outdatedReplicaWarnings, volumeRestoredWarning } from './restore.ts';
 import { rollbackRangeText } from './rollback-text.ts';
 import { formatVolumeList, type SnapshotChoice } from './snapshot-choice.ts';
+import { absorbedVolumesOf } from './volume-filling.ts';
 
 /** Returns warnings about the data and the redundancy that a deploy loses or lacks. */
 export function deployPlanWarnings(input: DeployInput): Problem[] {
@@ -111,13 +112,13 @@ function volumesLeftBehind({ record, oldSurvey, release, data }: DeployInput, ol
   return others.filter((volume) => !staying.includes(volume) && !caches.includes(volume));
 }
 
-function volumeLossWarnings(
-  { record }: DeployInput,
-  old: AppRecord,
-  leftBehind: readonly string[],
-): Problem[] {
+function volumeLossWarnings(input: DeployInput, old: AppRecord, leftBehind: readonly string[]): Problem[] {
+  const { record, writes } = input;
+  const harmless = [...absorbedVolumesOf(input), ...(writes?.unwritten ?? [])];
   return [
-    ...droppedVolumes(record, old).map((volume) => volumeRemovedWarning(volume, 'is no longer declared')),
+    ...droppedVolumes(record, old)
+      .filter((volume) => !harmless.includes(volume))
+      .map((volume) => volumeRemovedWarning(volume, 'is no longer declared')),
     ...leftBehind.map((volume) =>
       createWarning('volume-not-moved', {
         node: old.master,

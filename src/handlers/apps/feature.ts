@@ -84,6 +84,7 @@ export function appsFeature(
   });
   const lifecycle = lifecycleSteps.bind({
     engine: docker,
+    store,
     compose,
     regainImage,
     secrets: files,

@@ -1,7 +1,6 @@
 export { failOverAutomatically } from './deploy/automatic-failover.ts';
 export { deployRelease } from './deploy/deploy-release.ts';
 export type { DeployDeps, ReleaseSpec } from './deploy/stages.ts';
-export { withDataFiles } from './deploy/writes-guard.ts';
 export type { AppsFeature } from './feature.ts';
 export { deployOrRehearse } from './rehearsal/deploy-or-rehearse.ts';
 export { changeReplica } from './replica/change.ts';

@@ -6,7 +6,6 @@ import { deployCommandOf } from '../../app/suggested-commands.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
-import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { runOperation } from '../../engine/operations/operation.ts';
 import { streamMessages } from '../../engine/operations/progress.ts';
@@ -28,8 +27,6 @@ export function failoverHandler({
     const { master, slave } = record;
     const settings = describeFailover(record);
     const obstacle = settings.automatic ? ifAvailable(() => failoverObstacleOf(memory, existing)) : undefined;
-    const written = ifAvailable(() => reportedWritesOf(memory.nodes(), existing).paths) ?? [];
-    settings.unreplicated.push(...written);
     const test = failoverTestRow(app, await readFailoverTest(kv, existing, signal));
     return { app, master, slave: slave ?? '', settings, obstacle: obstacle ?? '', test };
   };

@@ -2,7 +2,6 @@ import { protectionGoalOf } from '../../app/protection-goal.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { currentReportOf, memberStateOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
-import { areWritesGuarded, reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -74,13 +73,6 @@ function blockedFailoverProblems(
   const { app, master, slave, failover, reason } = risk;
   if (failover === 'automatic' || protectionGoalOf(record).failover !== 'automatic') return [];
   const isMasterAlive = memberStateOf(members, master) === 'alive';
-  // Unprotected writes have their own problem, which does not hold up a rolling upgrade.
-  if (
-    isMasterAlive &&
-    areWritesGuarded(record) &&
-    reportedWritesOf(nodes, { name: app, record }).paths.length > 0
-  )
-    return [];
   const obstacle = standbyObstacleOf(nodes, { name: app, record });
   const isPending = !obstacle && isSettling && isMasterAlive && hasLeader !== false;
   return [

@@ -6,7 +6,6 @@ import { appContainersIn, currentReportOf, nodeReportOf, volumeOn } from '../../
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
-import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import type { Member } from '../../consul/members.ts';
 import type { AppRisk__Output as AppRisk } from '../../generated/covey/v1/AppRisk.ts';
@@ -99,7 +98,7 @@ export function assessApps(
           capacity: target ? capacityOf(target, size, demandBytes) : '',
           size,
           ...reportedRoundsOf(nodes, record),
-          unreplicated: [...unreplicatedDataOf(record), ...reportedWritesOf(nodes, app).paths],
+          unreplicated: unreplicatedDataOf(record),
         },
       };
     });

@@ -30,13 +30,7 @@ import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
-import {
-  changeReplica,
-  type DeployDeps,
-  deployOrRehearse,
-  type ReleaseSpec,
-  withDataFiles,
-} from '../apps/index.ts';
+import { changeReplica, type DeployDeps, deployOrRehearse, type ReleaseSpec } from '../apps/index.ts';
 import { assertServesProtected, protectionWithRequested, rulesOfNewTemplateApp } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
@@ -163,10 +157,8 @@ async function completeSpec(
   const { spec, owner } = resolved;
   let { settings } = spec;
   // An import copies directories only.
-  if (!request.import && !existing?.record.importing) {
-    settings = await withDataFiles(deps, settings, { operation, existing });
-    settings = { ...settings, stores_configs: true };
-  }
+  if (!request.import && !existing?.record.importing)
+    settings = { ...settings, finds_data_files: true, stores_configs: true };
   // A change of the variables or domains must not move a served container to another network. Nor may
   // a deploy open the port of a private site on the master.
   const mayChangeNetworks =

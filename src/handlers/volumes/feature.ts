@@ -84,6 +84,7 @@ export async function volumesFeature({
     mounts,
     lease: guards.lease.keeper,
     remakes: guards.hasRunScript,
+    engine: docker,
     gossip,
     logger,
   });

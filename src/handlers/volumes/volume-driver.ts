@@ -1,5 +1,6 @@
 import type { NodeGossip } from '../../cluster/node-gossip.ts';
 import type { Config } from '../../config/schema.ts';
+import type { Engine } from '../../docker/engine.ts';
 import type { MountGuard } from '../../engine/guards/mounts.ts';
 import type { LeaseKeeper } from '../../lease/keeper.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -36,12 +37,14 @@ export function startVolumeDriver(
     lease,
     remakes,
     gossip,
+    engine,
     logger,
   }: Pick<CreateCheckDeps, 'remakes'> & {
     store: VolumeStore;
     mounts: MountGuard;
     lease: MountLease;
     gossip: Pick<NodeGossip, 'states'>;
+    engine: Pick<Engine, 'containers'>;
     logger: Logger;
   },
 ): ReturnType<typeof serveVolumeDriver> {
@@ -53,9 +56,17 @@ export function startVolumeDriver(
     )?.[0];
   const mayMount = createMountCheck(store, mounts, lease);
   const mayCreate = createVolumeCreationCheck({ store, mounts, remakes, replicaOn }, driver.name);
-  return serveVolumeDriver(driver.name, createVolumeDriver({ store, log: logger, mayMount, mayCreate }), {
-    directory: driver.pluginDir,
-  });
+  async function mayRemove(volume: string): Promise<void> {
+    const names = (await engine.containers({ volume })).map(({ name }) => name);
+    if (names.length > 0) throw new CoveyError('conflict', `The volume is in use by ${names.join(', ')}.`);
+  }
+  return serveVolumeDriver(
+    driver.name,
+    createVolumeDriver({ store, log: logger, mayMount, mayCreate, mayRemove }),
+    {
+      directory: driver.pluginDir,
+    },
+  );
 }
 
 /**

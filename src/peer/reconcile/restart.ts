@@ -36,6 +36,7 @@ const HARMLESS_STEPS: ReadonlySet<Action['kind']> = new Set([
   'compare',
   'expect',
   'fetch',
+  'file-conflicts',
   'image-volumes',
   'inspect',
   'keep',

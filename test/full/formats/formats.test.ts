@@ -11,6 +11,7 @@ import { expectAt, postNote } from '../../e2e/placement.ts';
 import { covey, must, NODES, type PublishedApp, publish, record } from '../../e2e/support.ts';
 import { deployWithOldCli, expectPage, gitApp, WAIT } from './git-app.ts';
 import { linkedApp } from './linked-app.ts';
+import { mountedApp } from './mounted-app.ts';
 import { uploadedApp } from './uploaded-app.ts';
 
 const LAB_OPTIONS = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
@@ -63,7 +64,7 @@ describe.each(FORMATS)('format $format, written by version $version', ({ format,
   const apps = [
     gitApp(format, cleanup),
     ...(format >= 3 ? [uploadedApp(format)] : []),
-    ...(format >= 5 ? [linkedApp] : []),
+    ...(format >= 5 ? [linkedApp, mountedApp] : []),
   ];
   let moved: PublishedApp;
   let containersBefore: string;

@@ -1,16 +1,12 @@
 // The data files of an app from git, in every operation that copies data. The tests run in order.
 
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { clusterMethodNamed } from '../../../src/rpc/proto.ts';
-import type { ClusterCalls } from '../../../src/workflows/calls.ts';
-import { planEvacuation } from '../../../src/workflows/rolling/evacuation.ts';
-import { connectToPeer } from '../../e2e/peer-connection.ts';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { covey, eventually, must, NODES, publish, record, runOn } from '../../e2e/support.ts';
 import { removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 
 const APP = 'lowdb';
 const BACKUPS = '/var/lib/buttervolume/lowdb-backups';
-/** A linked file, a mounted file, and a file that the app saves by renaming. */
+/** A file next to the code, a mounted file, and a file that the app saves by renaming. */
 const FILES = '/app/app.sqlite /srv/store.db /app/db.json';
 
 /** Only the first release is healthy without the first row, so a verification needs the data. */
@@ -105,7 +101,7 @@ it('moves the data files', async () => {
 
 it('replicates a file that the app saves by renaming, and reports no problem', async () => {
   await addRow('sixth');
-  const replicas = `cat /var/lib/buttervolume/snapshots/${APP}_*/db.json`;
+  const replicas = `cat /var/lib/buttervolume/snapshots/${APP}_*/files/db.json`;
   await eventually(
     () => runOn('node3', ['sh', '-c', replicas]),
     ({ stdout }) => stdout.includes('sixth'),
@@ -115,20 +111,8 @@ it('replicates a file that the app saves by renaming, and reports no problem', a
   expect((await covey('node1', 'status')).stdout).not.toMatch(/db\.json|\.written\/lowdb/);
 });
 
-it('neither drains nor resets an app with unprotected writes', async () => {
+it('drains the node of an app that has written next to its code', async () => {
   await inApp('echo 4711 > order');
-  await cli('restart', APP);
-  const { exitCode, stdout, stderr } = await covey('node1', 'node', 'drain', 'node2', '--yes');
-  expect([exitCode === 0, stdout + stderr]).toEqual([false, expect.stringContaining('./order')]);
-  expect([(await record(APP))?.master, await inApp('cat order')]).toEqual(['node2', '4711\n']);
-});
-
-it('leaves such an app on its node in the plan of a rolling reboot', async () => {
-  const connection = await connectToPeer('node1');
-  onTestFinished(() => connection.close());
-  const calls = {
-    call: (name, request, signal) => connection.call(clusterMethodNamed(name), request, { signal }),
-  } as ClusterCalls;
-  const { staying } = await planEvacuation(calls, 'node2', AbortSignal.timeout(60_000));
-  expect(staying).toContainEqual({ app: APP, reason: expect.stringContaining('./order') });
+  await cli('node', 'drain', 'node2', '--yes');
+  expect([(await record(APP))?.master, await inApp('cat order')]).toEqual(['node3', '4711\n']);
 });

@@ -20,6 +20,7 @@ import { generatedVolumeKey } from '../../../src/app/settings/data/mount-paths.t
 import { appSettingsSchema } from '../../../src/app/settings/settings.ts';
 import { readApp } from '../../../src/cluster/view.ts';
 import { findEscapingPaths } from '../../../src/docker/compose/checkout.ts';
+import { writeCopiedPaths } from '../../../src/docker/compose/copied-paths.ts';
 import { writePinnedModel } from '../../../src/docker/compose/release-files.ts';
 import { writeReleaseSettings } from '../../../src/docker/compose/release-settings.ts';
 import { listSourceFiles } from '../../../src/docker/compose/settings/source-files.ts';
@@ -29,17 +30,16 @@ import {
   withoutDataFileMounts,
 } from '../../../src/docker/data-file-links.ts';
 import type { Container } from '../../../src/docker/engine.ts';
-import { removeAbandonedRelease } from '../../../src/docker/release-cleanup.ts';
+import { removeAbandonedRelease, removeOldReleaseDirs } from '../../../src/docker/release-cleanup.ts';
 import { findReleaseWrites } from '../../../src/docker/release-writes.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import {
   createReplacedFileCopier,
   type ReplacedFileCopier,
 } from '../../../src/handlers/releases/writes/replaced-file-copier.ts';
-import { createWritesWatcher } from '../../../src/handlers/releases/writes/watcher.ts';
+import { listSavedFiles } from '../../../src/handlers/releases/writes/saved-files.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createFactPublisher } from '../../../src/observed/node-facts.ts';
 
 const { signal } = new AbortController();
 const SOURCE = [
@@ -87,7 +87,7 @@ async function pinRelease(
   await writePinnedModel(dir, 'shop', model);
 }
 
-const writtenPaths = async (...except: string[]) => (await findReleaseWrites(dir, except, signal))?.paths;
+const writtenPaths = (...except: string[]) => findReleaseWrites(dir, except, signal);
 
 beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), 'covey-writes-'));
@@ -96,34 +96,16 @@ beforeEach(async () => {
 afterEach(() => rm(root, { recursive: true }));
 
 describe('the search for writes to a release', () => {
-  it.each<[file: string, path: string]>([
-    ['orders.txt', './orders.txt'],
-    ['db/app.sqlite', './db/app.sqlite'],
-    ['db/app.sqlite-wal', './db/app.sqlite'],
-    ['conf/app.yml', './conf'],
-    ['public/photos/2024/a b.png', './public/photos'],
-    ['media/a.png', './media'],
-    ['dist/shop.db', './dist/shop.db'],
-    ['dist/uploads/a.png', './dist/uploads'],
-  ])('reports a write to %s as %s', async (file, path) => {
+  it.each(['orders.txt', 'logs/payments.csv', 'audit.log'])('reports a write to %s', async (file) => {
     await pinRelease(['.', 'db']);
     await write(file);
-    expect(await writtenPaths()).toEqual([path]);
-    expect(await writtenPaths(path)).toEqual([]);
+    expect(await writtenPaths()).toEqual([`./${file}`]);
+    expect(await writtenPaths(`./${file}`)).toEqual([]);
   });
 
-  it('ignores caches, empty files, new owners and unchanged content', async () => {
+  it('ignores empty files and new owners', async () => {
     await pinRelease(['.']);
-    for (const file of [
-      'db/__pycache__/a.pyc',
-      'tmp/pids/server.pid',
-      'node_modules/a/b.js',
-      'app.log',
-      'dist/main.js',
-    ])
-      await write(file);
     await write('ready', '');
-    await write('conf/app.yml', 'conf/app.yml');
     await chown(join(dir, 'main.py'), 1000, 1000);
     expect(await writtenPaths()).toEqual([]);
   });
@@ -137,7 +119,7 @@ describe('the search for writes to a release', () => {
   it("spells paths from the project's directory, and skips those that are assigned to the release", async () => {
     await pinRelease(['.'], { path: 'conf', paths: [{ path: '../media', use: 'release' }] });
     for (const file of ['media/a', 'exports/a', 'conf/state']) await write(file);
-    expect(await writtenPaths()).toEqual(['../conf/state', '../exports']);
+    expect(await writtenPaths()).toEqual(['../exports/a', './state']);
   });
 
   it('has no result for a release without a writable mount', async () => {
@@ -189,11 +171,11 @@ describe('a linked data file', () => {
     await expect(prepareMountedFiles(dir, () => volume)).rejects.toMatchObject({ code: 'refused' });
   });
 
-  it('is reported if the app replaces the link, even after the release is pinned again', async () => {
+  it("stays the app's file if the app replaces the link, even after the release is pinned again", async () => {
     await rm(join(dir, path));
     await write(path);
     await linkDataFiles(dir, (volume) => join(root, volume));
-    expect(await findReleaseWrites(dir, [], signal)).toEqual({ paths: [path], replaced: [path] });
+    expect(await readFile(join(dir, path), 'utf8')).toBe('written by the app');
   });
 });
 
@@ -246,7 +228,7 @@ describe('a data file whose link the app has replaced', () => {
     const { ino, uid } = await lstat(join(root, 'shop_db/db.json'));
     await copier.copyAll();
     expect(await lstat(join(root, 'shop_db/db.json'))).toMatchObject({ ino });
-    expect([await stored(), uid, copier.uncopiedFiles('shop')]).toEqual(['one', 1000, []]);
+    expect([await stored(), uid]).toEqual(['one', 1000]);
     await save('another');
     expect([await runStep({ kind: 'keep', volumes: ['shop_db'] }), await isLink()]).toEqual([
       'another',
@@ -268,22 +250,15 @@ describe('a data file whose link the app has replaced', () => {
     expect([await runStep(snapshot, true), await isLink()]).toEqual(['at exit', true]);
   });
 
-  it('is reported while it has a journal, and is stored with that journal after a stop', async () => {
+  it('is not copied while it has a journal, and is stored with that journal after a stop', async () => {
     await write('db.json-wal', 'log');
     await write('../shop_db/db.json-journal', 'outdated');
     await copier.copyAll();
-    expect([await stored(), copier.uncopiedFiles('shop')]).toEqual(['seed', [path]]);
-    expect(await findReleaseWrites(dir, [], signal)).toEqual({ paths: [path], replaced: [path] });
+    expect(await stored()).toBe('seed');
     state = 'exited';
     await runStep(snapshot);
     expect([await stored(), await stored('-wal'), await writtenPaths()]).toEqual(['one', 'log', []]);
     expect((await readdir(join(root, 'shop_db'))).sort()).toEqual(['db.json', 'db.json-wal']);
-  });
-
-  it('is reported if the copy fails', async () => {
-    await rm(join(root, 'shop_db'), { recursive: true });
-    await copier.copyAll();
-    expect(copier.uncopiedFiles('shop')).toEqual([path]);
   });
 
   it('is neither read nor written through a link of the app', async () => {
@@ -300,35 +275,18 @@ describe('a data file whose link the app has replaced', () => {
   });
 });
 
-it('the master publishes the writes to a running release, and then the files saved from it', async () => {
+it('lists the files that were saved from a removed release, unless a volume has them', async () => {
   await pinRelease(['.']);
-  await write('orders.txt');
-  await write('../.written/shop-0/__pycache__/a.pyc');
-  const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', deploy_id: '1' });
-  const view = { apps: [readApp('shop', record, 1)], maintenance: new Set<string>(), members: [] };
-  const facts = new Map<string, unknown>();
-  const { publish } = createFactPublisher((key, value) =>
-    value ? facts.set(key, JSON.parse(value)) : facts.delete(key),
-  );
-  const logger = createLogger({ level: 'silent' });
-  const scan = createWritesWatcher({
-    node: 'n1',
-    deployRoot: root,
-    view: () => view,
-    uncopiedFiles: () => ['./db.json'],
-    publish,
-    logger,
-  });
-  await scan(signal);
-  expect([...facts.values()]).toEqual([
-    { app: 'shop', deployId: '1', paths: ['./orders.txt', './db.json'], replaced: ['./db.json'] },
+  for (const file of ['orders.txt', 'conf/state']) await write(file);
+  const keep = join(root, 'shop-2');
+  await mkdir(join(keep, '.git'), { recursive: true });
+  await writeCopiedPaths(keep, [join(dir, 'conf')]);
+  await removeOldReleaseDirs(root, 'shop', { keep, past: [] }, signal);
+  const saved = join(root, '.written/shop-1');
+  expect([...(await listSavedFiles(root)).values()]).toEqual([
+    { app: 'shop', directories: [saved], count: 1 },
   ]);
-  view.apps = [];
-  await removeAbandonedRelease(root, dir, signal);
-  await scan(signal);
-  expect([...facts.values()]).toEqual([
-    { app: 'shop', directories: [join(root, '.written/shop-1')], count: 1 },
-  ]);
+  expect(await readdir(saved)).toEqual(['orders.txt']);
 });
 
 it('recognizes a database of the source by its content, and skips dependencies', async () => {

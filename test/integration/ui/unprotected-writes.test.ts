@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { unprotectedWritesFix, unprotectedWritesMessage } from '../../../src/cluster/release-writes.ts';
+import { fileConflictTexts } from '../../../src/docker/code-volumes/release-update.ts';
 import { createWarning, warningFields } from '../../../src/lib/warnings.ts';
 import { expectTexts, useBrowser } from './browser.ts';
 import { openPage } from './configuration-pages.ts';
@@ -7,11 +7,7 @@ import { openPage } from './configuration-pages.ts';
 useBrowser();
 
 const app = 'shop_main.41111';
-const writes = { paths: ['./app.sqlite'], replaced: [] };
-const warning = createWarning('unprotected-writes', {
-  message: unprotectedWritesMessage(app, writes),
-  fix: unprotectedWritesFix(app, writes),
-});
+const warning = createWarning('unprotected-writes', fileConflictTexts(app, ['./app.sqlite']));
 const CONSENT = 'Continue without the unprotected data';
 const discardWrites = true;
 

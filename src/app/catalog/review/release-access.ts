@@ -5,6 +5,8 @@ import { appNetworkOf, CLUSTER_NETWORK, NO_LIMITS } from '../../../access/people
 import { asObject, isJsonObject, type JsonObject, objectsIn, stringsIn } from '../../../lib/json.ts';
 import type { ProjectModel } from '../../compose/model.ts';
 import { APPLIED_SETTINGS_KEYS } from '../../settings/apply.ts';
+import { isDataPart } from '../../settings/data/whole-mounts.ts';
+import { appSummarySchema, SUMMARY_KEY } from '../../settings/summary.ts';
 import { filesOfBuild } from '../../tenant/build-rules.ts';
 import { dockerfilesOf, referencedHostPaths } from '../../tenant/policy.ts';
 import { isUnsetValue } from '../../tenant/rule.ts';
@@ -100,9 +102,20 @@ function accessOfServices(release: LoadedRelease, names: readonly string[]): str
     ...Object.keys(model)
       .filter((key) => key.startsWith('x-covey-') && !APPLIED_SETTINGS_KEYS.includes(key))
       .map((key) => `The project has \`${key}\`, which is reserved for covey.`),
+    ...dataPartAccess(model),
     ...routeAccess(model, release),
   ];
   return [...new Set(access)];
+}
+
+/** The driver rejects a link in the place of a part, but another container could put one there during the mount. */
+function dataPartAccess(model: ComposeDocument): string[] {
+  const mounted = Object.values(model.services)
+    .flatMap(({ volumes }) => objectsIn(itemsOf(volumes)))
+    .map(({ volume }) => asObject(volume).subpath);
+  return (appSummarySchema.safeParse(model[SUMMARY_KEY]).data?.paths ?? [])
+    .filter((path) => isDataPart(path) && mounted.includes(path.part))
+    .map(({ path }) => `A service could replace ${path} with a link to a path on the node.`);
 }
 
 /** Omits the other services, and the resources that only they use. */

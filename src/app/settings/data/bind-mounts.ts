@@ -19,11 +19,10 @@ import {
   runsOnSeveralNodes,
   type ServiceMount,
 } from './draft.ts';
-import { databaseOfCompanion, storeFileInVolume } from './file-volumes.ts';
+import { databaseOfCompanion, mountsThrough, storeFileInVolume } from './file-volumes.ts';
 import { findInnerData } from './inner-data.ts';
 import { arePathsNested, isHostPath, subpathOf } from './mount-paths.ts';
-
-type DecidedPath = BoundPath & BindUse;
+import { type DecidedPath, findVolumeRoot, partOf, type VolumeRoot, volumeKeyOf } from './whole-mounts.ts';
 
 const volumeUseOf = ({ use }: BindUse) => (use === 'data' || use === 'cache' ? use : undefined);
 
@@ -44,22 +43,47 @@ export function protectBindMounts(draft: DataDraft): BoundPath[] {
     // The mounts of a database include those of its companion files.
     if (decided.some(({ path, file }) => file === 'sqlite' && path === databaseOfCompanion(bound.path)))
       continue;
-    const parent = parentsOf(bound, decided).findLast(({ isActive }) => isActive || !bound.isActive);
+    const parents = parentsOf(bound, decided).filter(({ isActive }) => isActive || !bound.isActive);
+    const parent = parents.at(-1);
     const use = decideBindUse(draft, bound, parent && volumeUseOf(parent));
     const isNewInnerFile = use.file && bound.mounts.length === 0 && !draft.choices.fileFormatOf(bound.path);
-    if (!isNewInnerFile || parent?.use !== 'data') decided.push({ ...bound, ...use });
+    if (isNewInnerFile && parent?.use === 'data') continue;
+    decided.push({ ...bound, ...use, root: findVolumeRoot(draft, { ...bound, ...use }, parents) });
   }
   // A data file comes last, because its mounts depend on the volumes around it.
   for (const each of decided.toSorted(
     (one, other) => Number(Boolean(one.file)) - Number(Boolean(other.file)),
-  )) {
-    const use = volumeUseOf(each);
-    const parents = parentsOf(each, decided);
-    if (each.file) draft.paths.push(storeFile(draft, { ...each, format: each.file }, parents));
-    else
-      draft.paths.push(use ? storeInVolume(draft, each, use, parents) : keepBindMount(draft, each, parents));
-  }
-  return decided.filter(({ use }) => use === 'release');
+  ))
+    draft.paths.push(storePath(draft, each, parentsOf(each, decided)));
+  // A setting for a path inside code lets deploys discard the app's writes to it.
+  for (const path of draft.choices.pathsWithUse('release'))
+    if (decided.some((each) => each.use === 'release' && subpathOf(each.path, path)))
+      draft.choices.take(path);
+  return decided.filter(({ use, root }) => use === 'release' && root === undefined);
+}
+
+function storePath(draft: DataDraft, bound: DecidedPath, parents: readonly DecidedPath[]): SummaryPath {
+  const { root, file: format } = bound;
+  const use = volumeUseOf(bound);
+  if (format)
+    return root
+      ? storeFileAsPart(draft, { ...bound, format }, root, parents)
+      : storeFile(draft, { ...bound, format }, parents);
+  if (use) return storeInVolume(draft, bound, use, parents);
+  addNestedBindMounts(draft, bound, parents);
+  const kept = keepBindMount(draft, bound, parents);
+  if (root === undefined) return kept;
+  const { full: volume } = volumeOfRoot(draft, bound, root, 'data');
+  const stored = { volume, part: partOf(bound.path, root), source: bound.inSource };
+  return { ...kept, ...stored, protection: 'code', unprotected: false };
+}
+
+/** Returns the volume that stores a path, and declares it if the path is its root. */
+function volumeOfRoot(draft: DataDraft, { path }: BoundPath, root: VolumeRoot, use: 'data' | 'cache') {
+  const key = volumeKeyOf(root);
+  return path === root.path
+    ? addGeneratedVolume(draft, path, use, key)
+    : { key, full: `${draft.context.project}_${key}` };
 }
 
 /** Finds the databases and uploads inside the writable directories that stay part of the release. */
@@ -104,9 +128,35 @@ function storeFile(
   bound: DecidedPath & { format: DataFileFormat },
   parents: readonly DecidedPath[],
 ): SummaryPath {
-  const isLinked = bound.mounts.length === 0 || parents.some(({ use }) => use === 'release');
-  if (!isLinked) warnAboutSeparateCopy(draft, bound, parents);
-  return storeFileInVolume(draft, bound, { parents, isLinked });
+  const isShown = bound.mounts.length === 0 || parents.some(({ use }) => use === 'release');
+  if (!isShown) warnAboutSeparateCopy(draft, bound, parents);
+  return storeFileInVolume(draft, bound, isShown ? parents : []);
+}
+
+/** The mounts of the file itself are removed, so that its journal is next to it and it can be renamed. */
+function storeFileAsPart(
+  draft: DataDraft,
+  bound: DecidedPath & { format: DataFileFormat },
+  root: VolumeRoot,
+  parents: readonly DecidedPath[],
+): SummaryPath {
+  const { path, format, inSource: seed } = bound;
+  for (const { service, target } of bound.mounts)
+    service.volumes = service.volumes?.filter(
+      (mount) => databaseOfCompanion(mountTargetOf(mount)) !== target,
+    );
+  draft.choices.rememberFile(path, format);
+  return {
+    path,
+    mounts: [...new Set(mountNamesOf(parents.flatMap((parent) => mountsThrough(draft, parent, bound))))],
+    protection: 'replicated',
+    unprotected: false,
+    volume: volumeOfRoot(draft, bound, root, 'data').full,
+    part: partOf(path, root),
+    ...(seed !== undefined && { seed }),
+    ...(bound.kind === 'missing' && { seedIsEmpty: true }),
+    file: { format, isLinked: false, isMounted: false },
+  };
 }
 
 /** Returns the mounted directories that contain a path, the outermost first. */
@@ -119,21 +169,37 @@ function storeInVolume(
   use: 'data' | 'cache',
   parents: readonly DecidedPath[],
 ): SummaryPath {
-  const { path, inSource } = bound;
-  const { key, full } = addGeneratedVolume(draft, path, use);
+  const { path, inSource, root = { path, isCode: false } } = bound;
+  const { key, full } = volumeOfRoot(draft, bound, root, use);
+  const part = partOf(path, root);
   const seed = use === 'data' ? inSource : undefined;
   // The directories inside this one are mounted below the added mounts too.
   const { mounts } = bound;
-  mounts.push(...parents.flatMap((parent) => addNestedMounts(draft, bound, parent)));
+  const shown = parents.flatMap((parent) =>
+    parent.root === root ? mountsThrough(draft, parent, bound) : [],
+  );
+  mounts.push(
+    ...parents.flatMap((parent) =>
+      // An image's `VOLUME` at the same place would hide the directory.
+      addNestedMounts(
+        draft,
+        bound,
+        parent,
+        (name, target) => parent.root !== root || isImageVolume(draft, name, target),
+      ),
+    ),
+  );
   for (const { service, mount } of mounts) {
     mountVolume(mount, key);
     // Docker would give an empty volume the owner that the directory has in the image.
     if (use === 'data' && numericUserOf(service)) mount.volume = { nocopy: true };
+    if (part !== '') mount.volume = { nocopy: true, subpath: escapeText(part) };
   }
   if (use === 'data') draft.choices.remember(path);
   return {
     path,
-    mounts: mountNamesOf(mounts),
+    mounts: [...new Set(mountNamesOf([...mounts, ...shown]))],
+    ...(part !== '' && { part }),
     protection: protectionOfUse(use),
     unprotected: false,
     volume: full,
@@ -148,14 +214,33 @@ export function numericUserOf({ user }: ProjectService): { uid: number; gid: num
   return uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) };
 }
 
-/**
- * Mounts a directory wherever its parent is mounted, so that all services see the same files. Docker
- * 20.10 cannot mount a part of a volume, so the inner directory needs a volume of its own.
- */
-function addNestedMounts(draft: DataDraft, child: BoundPath, parent: BoundPath): ServiceMount[] {
+const isImageVolume = ({ context }: DataDraft, service: string, target: string): boolean =>
+  context.settings.image_volumes.some((each) => each.service === service && each.target === target);
+
+/** Mounts code wherever a directory around it is mounted, if only one of the two is stored in a volume. */
+function addNestedBindMounts(draft: DataDraft, child: DecidedPath, parents: readonly DecidedPath[]): void {
+  const [own] = child.mounts;
+  if (own === undefined || child.use !== 'release' || child.kind === 'missing') return;
+  const isOnOneNode = (name: string) => !runsOnSeveralNodes(draft.services[name] ?? {});
+  if (!child.mounts.every(({ name }) => isOnOneNode(name))) return;
+  for (const parent of parents.filter(({ use, root }) => use === 'release' && root !== child.root))
+    for (const nested of addNestedMounts(draft, child, parent, isOnOneNode)) {
+      Object.assign(nested.mount, { type: 'bind', source: own.mount.source });
+      child.mounts.push(nested);
+    }
+}
+
+/** Mounts a path that is stored apart from its parent wherever that is mounted, so that all services see the same files. */
+function addNestedMounts(
+  draft: DataDraft,
+  child: BoundPath,
+  parent: BoundPath,
+  isNeeded: (service: string, target: string) => boolean,
+): ServiceMount[] {
   return parent.mounts.flatMap(({ name, service, mount: outer, target: outerTarget }) => {
     if (!child.isActive && isActiveService(draft, service)) return [];
     const target = posix.join(outerTarget, subpathOf(parent.path, child.path) ?? '');
+    if (!isNeeded(name, target)) return [];
     const isHidden = (service.volumes ?? [])
       .map(mountTargetOf)
       .some((other) => other === target || (subpathOf(outerTarget, other) && subpathOf(other, target)));

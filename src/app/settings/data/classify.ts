@@ -53,6 +53,9 @@ const DATABASE_TARGET = new RegExp(
     data/db data/configdb bitnami/[^/]+ var/opt/mssql usr/share/(elastic|open)search/data`)}/?$)`,
 );
 
+/** Whether a path in a container is where a database server keeps its files. */
+export const isDatabaseServerTarget = (target: string): boolean => DATABASE_TARGET.test(target);
+
 /** Directories that programs only read. They belong to the release even while they are empty. */
 const READ_ONLY_TARGET = /^\/docker-entrypoint[^/]*(\/|$)|^\/etc\/(.*\/)?(conf(ig)?\.d|provisioning)(\/|$)/;
 

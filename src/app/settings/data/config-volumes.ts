@@ -88,5 +88,5 @@ function storeConfig(draft: DataDraft, key: string, mounts: ServiceMount[]): voi
     isActive: true,
     inSource: posix.join(SEED_DIRECTORY, path),
   } as const;
-  draft.paths.push(storeFileInVolume(draft, file, { parents: [], isLinked: false }));
+  draft.paths.push(storeFileInVolume(draft, file, []));
 }

@@ -92,9 +92,9 @@ export function addGeneratedVolume(
   draft: DataDraft,
   path: string,
   use: 'data' | 'cache',
+  key: string = generatedVolumeKey(path),
 ): { key: string; full: string } {
   const { project, driver } = draft.context;
-  const key = generatedVolumeKey(path);
   const full = `${project}_${key}`;
   if (key in draft.volumes)
     draft.problems.push(

@@ -14,9 +14,9 @@ import {
 import { subpathOf } from './mount-paths.ts';
 
 /**
- * A data file has a volume of its own, in which it keeps its name. Containers reach it in two ways:
+ * A data file that is not a part of a directory's volume has one of its own, in which it keeps its name. Containers reach it in two ways:
  *
- * - In a mounted directory of the release, a symbolic link replaces the file. SQLite follows the
+ * - In a mounted directory of a release without `whole_mounts`, a symbolic link replaces the file. SQLite follows the
  *   link, and so keeps its journal and its write-ahead log in the volume too.
  * - A mount of the file itself stays a bind mount, because Docker 20.10 cannot mount a part of a
  *   volume. Its source leads through a link to the volume's directory on the node.
@@ -47,21 +47,22 @@ type StoredFile = Pick<BoundPath, 'path' | 'kind' | 'mounts' | 'isActive' | 'inS
 
 /**
  * Stores a single file in a replicated volume.
- * @param parents the mounted directories that contain the file
- * @param isLinked whether these directories show the file in the volume, and not a copy of their own
+ * @param parents the mounted directories that must show the file in the volume, and not a copy of their own
  */
 export function storeFileInVolume(
   draft: DataDraft,
   bound: StoredFile,
-  { parents, isLinked }: { parents: readonly BoundPath[]; isLinked: boolean },
+  parents: readonly BoundPath[],
 ): SummaryPath {
   const { path, format, inSource: seed } = bound;
   const { key, full } = addGeneratedVolume(draft, path, 'data');
   const name = posix.basename(path);
-  const linked = (isLinked ? parents : []).flatMap((parent) => mountsThrough(draft, parent, bound));
-  const isCoveredByLink = ({ service, target }: ServiceMount) =>
-    linked.some((each) => each.service === service && each.target === target);
-  const direct = bound.mounts.filter((each) => !isCoveredByLink(each));
+  const shown = parents.flatMap((parent) => mountsThrough(draft, parent, bound));
+  const own = bound.mounts.filter(
+    ({ service, target }) => !shown.some((each) => each.service === service && each.target === target),
+  );
+  const isLinked = parents.length > 0 && !draft.context.settings.whole_mounts;
+  const [linked, direct] = isLinked ? [shown, own] : [[], [...shown, ...own]];
   const suffixes = mountedSuffixesOf(format);
   const bind = (suffix: string, target: string, isReadOnly: boolean): ProjectMount => ({
     type: 'bind',
@@ -108,8 +109,12 @@ export function storeFileInVolume(
   };
 }
 
-/** Returns the places at which the mounts of a directory show a file in it. */
-function mountsThrough(draft: DataDraft, parent: BoundPath, file: StoredFile): ServiceMount[] {
+/** Returns the places at which the mounts of a directory show a path in it. */
+export function mountsThrough(
+  draft: DataDraft,
+  parent: BoundPath,
+  file: Pick<BoundPath, 'path' | 'mounts' | 'isActive'>,
+): ServiceMount[] {
   return parent.mounts
     .filter(({ service }) => file.isActive || !isActiveService(draft, service))
     .map((outer) => {

@@ -51,3 +51,7 @@ export function generatedVolumeKey(path: string): string {
     .replace(/^-|-$/g, '');
   return `${slug || 'path'}-${createHash('sha256').update(path).digest('hex').slice(0, 6)}`;
 }
+
+/** Whether a path is a directory or is inside it. Every relative path is inside `.`. */
+export const isWithinPath = (path: string, directory: string): boolean =>
+  directory === '.' || path === directory || path.startsWith(`${directory}/`);

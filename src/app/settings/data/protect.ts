@@ -58,9 +58,6 @@ function restrictTenantMounts(draft: DataDraft): void {
  * `.:/app`. Each deploy discards it. All volumes must already be mounted.
  */
 function reportDataInRelease(draft: DataDraft, bound: BoundPath): void {
-  // Such a setting marks the app's writes to the path as disposable.
-  for (const path of draft.choices.pathsWithUse('release'))
-    if (subpathOf(bound.path, path) !== undefined) draft.choices.take(path);
   if (draft.choices.takeIfReleased(bound.path)) return;
   for (const name of runtimeDataEntries(bound)) {
     const path = `${bound.path}/${name}`;

@@ -60,7 +60,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
 
     // The volumes are treated as existing, so that no data directory is uploaded to fill one.
     const volumes = mapping.paths.flatMap(({ volume }) => volume ?? []);
-    const selected = await uploadPathsOf(source.root, analysis, volumes);
+    const selected = await uploadPathsOf(source.root, analysis, { volumes, paths: [] });
     // Files that the app has written into the release are uploaded even if git ignores them.
     const paths: UploadPaths = {
       ...selected,

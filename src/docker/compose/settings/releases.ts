@@ -42,6 +42,7 @@ import {
   withValueFileNames,
   withValueFiles,
 } from './value-files.ts';
+import { withVolumeParts } from './volume-mounts.ts';
 
 /** A user's directory, which is loaded as a node would load its upload. */
 export interface LocalSource {
@@ -134,7 +135,11 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
     }
     const { active, fileContext } = await loadSource(set);
     const { model, files } = withValueFiles(active, fileContext);
-    return { model: withGitDirectoryCovered(model, releaseRoot), files, declared: active };
+    return {
+      model: withGitDirectoryCovered(withVolumeParts(model, dir), releaseRoot),
+      files,
+      declared: active,
+    };
   }
 
   async function loadDeclared({ allProfiles = false, fromSource = false } = {}) {
@@ -172,7 +177,7 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
       const set = await readVariables();
       const { opened, fileContext, active, all } = await loadSource(set);
       const mounted = withValueFiles(await all(), fileContext);
-      const model = await pinModel(withGitDirectoryCovered(mounted.model, releaseRoot));
+      const model = await pinModel(withGitDirectoryCovered(withVolumeParts(mounted.model, dir), releaseRoot));
       const concealed = concealValues(
         { model, files: mounted.files, declared: active },
         set,

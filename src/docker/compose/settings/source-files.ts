@@ -1,14 +1,23 @@
-import { constants, lstat, open, readdir } from 'node:fs/promises';
+import { constants, type FileHandle, lstat, open, readdir } from 'node:fs/promises';
 import { posix } from 'node:path';
 import type { SourceFile } from '../../../app/settings/context.ts';
 import { mayBeDatabase } from '../../../app/settings/data/classify.ts';
-import { isDisposableDirectory, isDisposableFile } from '../../../app/settings/data/disposable.ts';
 import type { DataFileFormat } from '../../../app/settings/settings.ts';
 import { hasCode } from '../../../lib/files.ts';
 
-/** The master reports the writes to a database that lies beyond these limits. */
+/** A deploy recognizes a database beyond these limits when it would replace it. */
 const MAX_DEPTH = 5;
 const MAX_FILES = 10_000;
+
+/** Dependencies and build output can have databases, which must stay part of the code. */
+const GENERATED_DIRECTORY = new RegExp(
+  `^(${`[.]git node_modules bower_components vendor [.]?venv site-packages [.]bundle deps [.]npm [.]yarn
+    [.]pnpm-store [.]gradle [.]m2 [.]cargo [.]composer .*[.]egg-info __pycache__ caches? [.]cache [.].*[_-]cache
+    templates_c [.]turbo [.]vite [.]angular _build obj staticfiles coverage [.]next [.]nuxt [.]svelte-kit [.]astro
+    pids sessions flask_session dist build target [.]output [.]?te?mp logs?`
+    .split(/\s+/)
+    .join('|')})$`,
+);
 
 /** The signatures of SQLite, Redis, DuckDB, bbolt, LMDB and H2, with their offsets. */
 const SIGNATURES: readonly { format: DataFileFormat; offset: number; bytes: string }[] = [
@@ -30,8 +39,11 @@ function ignoreUnreadable(thrown: unknown): undefined {
 /** Returns the format of a database by its first bytes, or undefined for any other file. */
 export async function readDatabaseFormat(file: string): Promise<DataFileFormat | undefined> {
   await using handle = await open(file, constants.O_RDONLY | constants.O_NONBLOCK).catch(ignoreUnreadable);
-  if (handle === undefined) return undefined;
-  if (!(await handle.stat()).isFile()) return undefined;
+  return handle && (await handle.stat()).isFile() ? await databaseFormatOfFile(handle) : undefined;
+}
+
+/** The same for an open regular file. */
+export async function databaseFormatOfFile(handle: FileHandle): Promise<DataFileFormat | undefined> {
   const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
   const header = buffer.toString('latin1', 0, bytesRead);
   return SIGNATURES.find(({ offset, bytes }) => header.startsWith(bytes, offset))?.format;
@@ -54,8 +66,8 @@ export async function listSourceFiles(directory: string, named: readonly string[
       );
       for (const entry of (entries ?? []).sort((one, other) => (one.name < other.name ? -1 : 1))) {
         const path = posix.join(parent, entry.name);
-        if (entry.isDirectory() && !isDisposableDirectory(entry.name)) next.push(path);
-        if (entry.isFile() && !isDisposableFile(entry.name) && paths.size < MAX_FILES) paths.add(path);
+        if (entry.isDirectory() && !GENERATED_DIRECTORY.test(entry.name)) next.push(path);
+        if (entry.isFile() && paths.size < MAX_FILES) paths.add(path);
       }
     }
     level = next;

@@ -6,7 +6,7 @@ import {
   type ReleaseModel,
 } from '../../../app/changes/model-changes.ts';
 import { mountedReleaseOf } from '../../../app/changes/mounted-release.ts';
-import { isWithinPath } from '../../../app/release-writes.ts';
+import { isWithinPath } from '../../../app/settings/data/mount-paths.ts';
 import { isCompletedTask } from '../../../docker/containers.ts';
 import type { Container } from '../../../docker/engine.ts';
 import { hasBeenWrittenTo, type SourceDifferences } from '../../../docker/release-differences.ts';

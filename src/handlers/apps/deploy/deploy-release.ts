@@ -23,7 +23,7 @@ import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { gatherFromCluster, type PlannedRelease, planRelease } from './plan.ts';
 import { IMAGE_VOLUMES_TITLE, imageVolumesAction, prepareImages } from './prepare-images.ts';
 import { withPrefixedNewHosts } from './preview.ts';
-import { withOwnProxyNetwork } from './proxy-network.ts';
+import { areAllUpgraded, withOwnProxyNetwork } from './proxy-network.ts';
 import { withReleaseOfReplicas } from './replica-release.ts';
 import { assertProvidersPresent, reconsiderNodes } from './shared-resources.ts';
 import type {
@@ -34,6 +34,7 @@ import type {
   RequestedDeploy,
   ResolveSpec,
 } from './stages.ts';
+import { withWholeMounts } from './whole-mounts.ts';
 
 /**
  * Deploys a release, or only shows the plan in a dry run. Deploy, move and rollback differ only in
@@ -168,11 +169,14 @@ export async function resolveDeployRequest(
       hint: 'Choose a name that differs in its lowercase letters or digits, or destroy the other app.',
     });
   const stored = await settingsOfDeploy(operation, spec, existing?.record);
-  const settings = withOwnProxyNetwork(stored && withOpenedPorts(stored, operation.opens), {
-    spec,
-    old: existing?.record,
-    peers: reportedPeers(deps.gossip, members),
-  });
+  const change = { spec, old: existing?.record, peers: reportedPeers(deps.gossip, members) };
+  const settings = withWholeMounts(
+    withOwnProxyNetwork(stored && withOpenedPorts(stored, operation.opens), change),
+    {
+      ...change,
+      mayConvert: areAllUpgraded(change.peers),
+    },
+  );
   const owned = appWithOwnerOf({ existing, records, spec });
   const owner = owned ? owned.record.owner : tenant?.name;
   const releaseSettings = releaseSettingsOf(app, {

@@ -107,7 +107,12 @@ async function reviewRunningRelease(
   const { commit } = old;
   if (commit === undefined) return { granted: [], repositories: [] };
   const { settings: _, ...source } = requested;
-  const settings = releaseSettingsOf(app, old);
+  // The conversion of its mounts is not the token's change.
+  const converted = old.settings && {
+    ...old.settings,
+    whole_mounts: requested.settings?.settings.whole_mounts,
+  };
+  const settings = releaseSettingsOf(app, { ...old, settings: converted });
   const folder = deployDirectory(deployRoot, app, { deploy_id: randomUUID(), deploy_date: '' });
   const ran = findReleaseOfCommit(deployRoot, { existing, releases: [], commit, master, live });
   const fetch = { ...source, folder, commit, ran, ...(settings && { settings }) };

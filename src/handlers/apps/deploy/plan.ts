@@ -19,6 +19,7 @@ import type { ActionKind, MoveEstimate } from '../../../engine/plan.ts';
 import { assertDeployable, type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
 import { knownUnnamedVolumes } from '../../../engine/planner/deploy-description.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import { extendedVolumesOf } from '../../../engine/planner/volume-merging.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { locateImages, rolledBackSettingWarnings } from '../../releases/index.ts';
@@ -29,6 +30,7 @@ import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
 import { checkDatabases, findOriginalDatabases } from './databases.ts';
 import { findEarlierData, withRemovedVolumes } from './earlier-data.ts';
+import { guardChangedFiles } from './file-conflicts.ts';
 import { imageSelectionOf } from './selected-images.ts';
 import { deploySeparationWarnings } from './shared-resources.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
@@ -94,7 +96,10 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
   const earlier = await findEarlierData(deps, input, operation);
   const isDryMove = old && deploy.oldSurvey && operation.dryRun;
   const expected = isDryMove ? await estimateMove(deps, operation, { old, record, survey }) : undefined;
-  const writes = await guardReleaseWrites(deps, { ...deploy, input });
+  const writes = {
+    ...(await guardChangedFiles(operation, input)),
+    ...(await guardReleaseWrites(deps, { ...deploy, input })),
+  };
   const slaveWarnings =
     operation.dryRun && release.host && live.includes(record.slave ?? '')
       ? await blockedSlaveWarnings(operation, { name, record, needs: release.host }, signal)
@@ -175,7 +180,10 @@ function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployP
   const { operation, old, records, live, claimContext, viewer, owner, hasRun, releases } = deploy;
   const { record } = input;
   const { takes, driver } = deploy.release;
-  const converted = input.conversions?.list.map(({ target }) => target.source) ?? [];
+  const converted = [
+    ...(input.conversions?.list.map(({ target }) => target.source) ?? []),
+    ...extendedVolumesOf(input),
+  ];
   const stepOnMaster = (kind: ActionKind) =>
     plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';
   return {

@@ -21,7 +21,9 @@ export function withOwnProxyNetwork(
   if (settings === undefined) return undefined;
   const isNewRelease = spec.master === old?.master && !spec.target && !spec.ran;
   // A failover to an older peer would bring the old address back.
-  const isUpgraded = peers.every(({ peer, isDown }) => (peer ? hasVersion('0.6.0', peer.version) : isDown));
-  const hasOwn = !old?.settings || old.settings.own_proxy_network || (isNewRelease && isUpgraded);
+  const hasOwn = !old?.settings || old.settings.own_proxy_network || (isNewRelease && areAllUpgraded(peers));
   return hasOwn ? { ...settings, own_proxy_network: true } : settings;
 }
+
+export const areAllUpgraded = (peers: ProxyNetworkChoice['peers']): boolean =>
+  peers.every(({ peer, isDown }) => (peer ? hasVersion('0.6.0', peer.version) : isDown));

@@ -3,8 +3,9 @@ import { basename, join } from 'node:path';
 import { deployDirectory, type NamedRecord, parseRecord } from '../../../app/record.ts';
 import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
+import { updateReleaseFiles } from '../../../docker/code-volumes/release-update.ts';
 import type { MountAccess } from '../../../docker/mount-access.ts';
-import { copySeed } from '../../../engine/actions/seed-files.ts';
+import { fillFromSource, mergeVolume, seedDataParts } from '../../../engine/actions/data-parts.ts';
 import { CATALOG_PREFIX, templateIdOf } from '../../../lib/catalog.ts';
 import { formatDuration } from '../../../lib/durations.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -89,11 +90,21 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
         isTenant: Boolean(record.owner),
         mountAccess: deps.mountAccess,
       };
-      for (const { name: volume, seed, file } of copy.newVolumes) {
-        await createSubvolume(join(volumesDir, volume), { signal });
-        if (seed !== undefined)
-          await copySeed({ ...seeding, volume, seed, file }, join(volumesDir, volume), signal);
+      const volumePath = (volume: string) => join(volumesDir, volume);
+      for (const volume of copy.newVolumes) {
+        await createSubvolume(volumePath(volume.name), { signal });
+        await fillFromSource(seeding, volume, volumePath(volume.name), signal);
       }
+      // Earlier code would replace the files of the new release.
+      for (const merge of (copy.merges ?? []).filter(({ from }) => from.part === ''))
+        await mergeVolume(
+          merge,
+          { from: volumePath(merge.from.volume), to: volumePath(merge.to.volume) },
+          signal,
+        );
+      await updateReleaseFiles(seeding.releaseDir, { volumePath, signal });
+      for (const volume of Object.keys(copy.snapshots))
+        await seedDataParts({ ...seeding, volume }, volumePath(volume), signal);
       return {
         name: app,
         record,

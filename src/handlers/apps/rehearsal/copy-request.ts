@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { mergeSchema } from '../../../engine/actions/data-parts.ts';
 import { convertSchema } from '../../../engine/actions/databases/steps.ts';
 import { filledVolumeSchema } from '../../../engine/actions/filled-volumes.ts';
 import { baselineSchema } from '../../../engine/actions/readiness/baseline.ts';
@@ -11,6 +12,8 @@ export const rehearsalCopySchema = z.object({
   snapshots: z.record(z.string(), z.string()),
   /** The volumes that the deploy would create. */
   newVolumes: z.array(filledVolumeSchema),
+  /** The volumes of `snapshots` that the deploy would copy into others. */
+  merges: z.array(mergeSchema).optional(),
   /** The step with which the deploy would convert its databases. */
   conversion: convertSchema.optional(),
   baseline: baselineSchema,

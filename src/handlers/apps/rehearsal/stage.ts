@@ -10,6 +10,7 @@ import type { Plan, Step } from '../../../engine/plan.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { runningImagesOf } from '../../../engine/planner/release-steps.ts';
 import { newDataVolumes } from '../../../engine/planner/volume-filling.ts';
+import { volumeMergesOf } from '../../../engine/planner/volume-merging.ts';
 import { snapshotResult } from '../../../engine/results.ts';
 import { createWarning, hasReason, warningProgress } from '../../../lib/warnings.ts';
 import { siteHeadersOf } from '../../containers/index.ts';
@@ -53,7 +54,7 @@ export async function stageRelease(
   const images = { node: record.master, ids: built.images, services: built.services, origins: built.origins };
   await removeEarlierImages(operation, input, { node, images });
   const newVolumes = newDataVolumes(input);
-  for (const { path } of newVolumes.filter(({ copy }) => copy)) {
+  for (const { path } of newVolumes.filter(({ copy }) => copy?.from)) {
     const message = `The data of ${path.path} is not in a replicated volume yet, so the rehearsal runs without it.`;
     const warning = createWarning('rehearsal-lacks-data', { subject: path.path, message });
     operation.emit(warningProgress(operation.app, warning));
@@ -72,6 +73,7 @@ export async function stageRelease(
       baseline: await measureRunningApp(operation, input),
       snapshots: await copyData(operation, input, node),
       newVolumes: newVolumes.map(({ volume }) => volume),
+      merges: volumeMergesOf(input),
       awaitedServices: awaitedServicesOf(plan, Object.keys(record.ct)),
     },
   };
@@ -107,11 +109,15 @@ async function measureRunningApp(
 /** Returns a new snapshot on `node` of each volume that both releases use. */
 async function copyData(
   operation: Operation,
-  { existing, record, survey }: DeployInput,
+  input: DeployInput,
   node: string,
 ): Promise<Record<string, string>> {
+  const { existing, record, survey } = input;
+  const merged = volumeMergesOf(input).map(({ from }) => from.volume);
   const { master } = record;
-  const volumes = (existing?.record.volumes ?? []).filter((volume) => survey.volumes.includes(volume));
+  const volumes = (existing?.record.volumes ?? []).filter((volume) =>
+    [...survey.volumes, ...merged].includes(volume),
+  );
   if (volumes.length === 0) return {};
   // All volumes are sent, because the slave uses only complete sets in a failover.
   const result =
@@ -124,7 +130,7 @@ async function copyData(
           rounds: 1,
         });
   const all = Object.entries(snapshotResult.parse(result).snapshots);
-  return Object.fromEntries(all.filter(([volume]) => record.volumes.includes(volume)));
+  return Object.fromEntries(all.filter(([volume]) => [...record.volumes, ...merged].includes(volume)));
 }
 
 /** Returns the services that the plan replaces while clients wait. */

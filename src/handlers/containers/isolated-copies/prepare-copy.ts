@@ -27,7 +27,9 @@ import { updateStoredConfigs } from '../../../docker/stored-configs.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { parseVolumePart } from '../../../lib/volume-parts.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import { resolveVolumePart } from '../../../volumes/parts.ts';
 import {
   type NodeSecretFiles,
   parseVariableSet,
@@ -82,7 +84,14 @@ export async function prepareCopy(
   const paths = referencedHostPaths(model).map((path) =>
     normalize(path).replace(originalDir, () => releaseDir),
   );
+  const parts = new Map<string, string>();
+  for (const name of Object.values(model.volumes ?? {}).flatMap((each) => each?.name ?? [])) {
+    const { volume, part } = parseVolumePart(name);
+    if (part !== '' && volumes.includes(volume))
+      parts.set(name, await resolveVolumePart(volumePath(volume), part));
+  }
   const locations = {
+    parts,
     leaving: await findEscapingPaths(releaseDir, paths),
     project: projectOf(name),
     secrets: secrets.directory,

@@ -5,6 +5,7 @@ import { projectOf } from '../../../app/identity.ts';
 import type { NamedRecord } from '../../../app/record.ts';
 import { JOURNAL_SUFFIXES } from '../../../app/settings/data/file-volumes.ts';
 import { generatedVolumeKey } from '../../../app/settings/data/mount-paths.ts';
+import { findCodePart } from '../../../app/settings/data/whole-mounts.ts';
 import type { DataFileFormat } from '../../../app/settings/settings.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { TreeRoot } from '../../../lib/file-copy/directory.ts';
@@ -17,8 +18,10 @@ const dataFilesOf = ({ name, record }: NamedRecord) =>
   (record.settings?.paths ?? []).flatMap(({ path, file: format }) => {
     const key = generatedVolumeKey(path);
     const volume = `${projectOf(name)}_${key}`;
-    const isStored = format !== undefined && record.volumes.includes(volume);
-    return isStored ? [{ key, volume, format, name: posix.basename(path) }] : [];
+    if (format === undefined) return [];
+    if (record.volumes.includes(volume)) return [{ key, volume, format, name: posix.basename(path) }];
+    const inCode = findCodePart(projectOf(name), path, record.volumes);
+    return inCode ? [{ key, volume: inCode.volume, format, name: inCode.part }] : [];
   });
 
 /** Describes the bind mount of each data file as a mount of that file in its volume. */

@@ -3,6 +3,7 @@ import type Docker from 'dockerode';
 import type { ProjectModel, ProjectMount } from '../../../app/compose/model.ts';
 import { VOLUME_LINKS_DIRECTORY } from '../../../app/settings/data/file-volumes.ts';
 import { type ByteString, isPathWithin, toByteString } from '../../../lib/file-copy/entries.ts';
+import { parseVolumePart } from '../../../lib/volume-parts.ts';
 
 export interface ServiceMount {
   /** The path in the container. */
@@ -33,11 +34,12 @@ function serviceMount(
     source?: string | null | undefined;
   },
 ): ServiceMount {
+  const { volume, part } = parseVolumePart(options.volume ?? '');
   return {
     target: toByteString(posix.resolve('/', target)),
     kind,
-    volume: options.volume,
-    subpath: toByteString(posix.resolve('/', options.subpath ?? '').slice(1)),
+    volume: volume || undefined,
+    subpath: toByteString(posix.resolve('/', part, options.subpath ?? '').slice(1)),
     isWritable: options.isWritable,
     dataFile: options.source?.split(`/${VOLUME_LINKS_DIRECTORY}/`)[1],
   };

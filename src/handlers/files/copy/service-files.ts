@@ -6,6 +6,7 @@ import { deployDirectory } from '../../../app/record.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ExistingRecord, findApp, loadRecords } from '../../../cluster/records.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
+import { withVolumeParts } from '../../../docker/compose/settings/volume-mounts.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { CoveyError, serviceNotFoundError } from '../../../lib/errors.ts';
 import {
@@ -166,10 +167,9 @@ async function findService(
 ): Promise<{ service: string; container: string | undefined; mounts: DeclaredMounts }> {
   const project = projectOf(name);
   const containers = (await docker.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
+  const dir = deployDirectory(deployRoot, name, record);
   const loadDeclared = async () =>
-    mountsOfComposeModel(
-      await compose.config(deployDirectory(deployRoot, name, record), project, { signal }),
-    );
+    mountsOfComposeModel(withVolumeParts(await compose.config(dir, project, { signal }), dir));
   const known = [...new Set([...Object.keys(record.ct), ...containers.map(({ service }) => service)])];
   const hasContainer = containers.some(({ service }) => requested === '' || service === requested);
   const declared = hasContainer ? undefined : await loadDeclared();

@@ -1,11 +1,5 @@
-import { protectionGoalOf } from '../../../app/protection-goal.ts';
+import { userSettingsOf } from '../../../app/model.ts';
 import type { NamedRecord } from '../../../app/record.ts';
-import {
-  adoptionFix,
-  areWritesGuarded,
-  reportedWritesOf,
-  unprotectedWritesFix,
-} from '../../../cluster/release-writes.ts';
 import { statusProblem } from '../../../cluster/status-reasons.ts';
 import { prepareMountedFiles } from '../../../docker/data-file-links.ts';
 import type { NodeStatus } from '../../../generated/covey/v1/NodeStatus.ts';
@@ -14,33 +8,30 @@ import { poll } from '../../../lib/retry.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { Core, Feature, ProblemSource } from '../../feature.ts';
 import { createReplacedFileCopier } from './replaced-file-copier.ts';
-import { createWritesWatcher } from './watcher.ts';
+import { listSavedFiles } from './saved-files.ts';
 
 const POLL_INTERVAL_MS = 5_000;
 
-/** Reports the writes to running releases, and the files that were saved from removed ones. */
-export const releaseWriteProblems: ProblemSource = ({ apps, nodes }) => [
-  ...Map.groupBy(
-    [...apps.flatMap((app) => writeProblems(app, nodes)), ...nodes.flatMap(savedFileNotices)],
-    ({ reason }) => reason,
-  ).values(),
-];
+/** Reports the apps that can still write into their releases, and the files that were saved from removed ones. */
+export const releaseWriteProblems: ProblemSource = ({ apps, nodes }) =>
+  [apps.flatMap(unconvertedNotices), nodes.flatMap(savedFileNotices)].filter((group) => group.length > 0);
 
-/** Reports the data that apps write into their release directories, and maintains their data files. */
+/** Maintains the data files of releases, and lists the files that were saved from them. */
 export function createReleaseWrites({ cluster, docker, gossip, store, watched }: Core): Feature {
   const { node, deployRoot, logger } = cluster;
-  const common = { node, deployRoot, view: watched.view.get, logger };
-  const copier = createReplacedFileCopier({ ...common, engine: docker, store });
-  const scan = createWritesWatcher({
-    ...common,
-    uncopiedFiles: copier.uncopiedFiles,
-    publish: gossip.publish,
+  const copier = createReplacedFileCopier({
+    node,
+    deployRoot,
+    view: watched.view.get,
+    logger,
+    engine: docker,
+    store,
   });
   const onError = ({ message }: Error) => logger.warn(`Cannot check the release directories: ${message}`);
+  const publishSaved = async () => gossip.publish('saved', await listSavedFiles(deployRoot));
   return {
     tasks: {
-      'release writes': (signal) =>
-        poll(() => scan(signal), { intervalMs: POLL_INTERVAL_MS, onError }, signal),
+      'saved files': (signal) => poll(publishSaved, { intervalMs: POLL_INTERVAL_MS, onError }, signal),
       'replaced data files': (signal) =>
         poll(copier.copyAll, { intervalMs: POLL_INTERVAL_MS, onError }, signal),
     },
@@ -53,26 +44,15 @@ export function createReleaseWrites({ cluster, docker, gossip, store, watched }:
   };
 }
 
-function writeProblems(app: NamedRecord, nodes: readonly NodeStatus[]): Problem[] {
-  const { name, record } = app;
-  const writes = reportedWritesOf(nodes, app);
-  if (writes.paths.length === 0) return [];
-  const objects = { app: name, node: record.master };
-  const found = `${name} has written to ${writes.paths.join(', ')} in its release directory on ${record.master}. That data is not replicated or backed up.`;
-  if (!areWritesGuarded(record))
-    return [
-      statusProblem('release-writes', {
-        ...objects,
-        message: `${found} After a deploy, a move or a failover, the app runs without it.`,
-        fix: adoptionFix(name, writes),
-      }),
-    ];
-  const isAutomatic = protectionGoalOf(record).failover === 'automatic';
+function unconvertedNotices({ name: app, record }: NamedRecord): Problem[] {
+  const settings = userSettingsOf(record);
+  if (!settings || settings.whole_mounts || record.owner || record.trial || record.importing) return [];
   return [
-    statusProblem('unprotected-writes', {
-      ...objects,
-      message: `${found} ${isAutomatic ? 'The app does not fail over automatically, and a' : 'A'} deploy or a move needs a confirmation.`,
-      fix: unprotectedWritesFix(name, writes),
+    statusProblem('release-writes', {
+      app,
+      node: record.master,
+      message: `${app} has not been deployed since its import or the upgrade to 0.6.0. Files that it writes next to its code are not replicated or backed up.`,
+      fix: `After all nodes are upgraded, deploy it once with \`covey up\` or \`covey app update ${app}\`.`,
     }),
   ];
 }

@@ -32,8 +32,6 @@ interface CopierDeps extends Pick<ClusterContext, 'node' | 'deployRoot'> {
 export interface ReplacedFileCopier {
   /** Copies the replaced data files of this master's apps into their volumes. */
   copyAll(): Promise<void>;
-  /** Returns the paths of an app that the last `copyAll` could not copy. */
-  uncopiedFiles(app: string): readonly string[];
   /**
    * Brings the volumes up to date after a stop, and before a step snapshots or sends them. If the app is
    * stopped, this also restores the links, so that the app starts with any data that is restored next.
@@ -41,16 +39,16 @@ export interface ReplacedFileCopier {
   aroundStep: NonNullable<Feature['aroundStep']>;
 }
 
-/** Protects the data files that apps save by renaming a new file over covey's link. */
+/** Protects the data files that apps save by renaming a new file over covey's link. A release with `whole_mounts` has no link. */
 export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
   const { node, deployRoot, view, engine, store, logger } = deps;
   const locked = createKeyedLock();
   const errors = createLogFilter();
-  let uncopied = new Map<string, string[]>();
 
   const masteredApps = () =>
     recordedAppsIn(view() ?? { apps: [] }).filter(
-      ({ record }) => record.master === node && appModelOf(record).inspectsData,
+      ({ record }) =>
+        record.master === node && appModelOf(record).inspectsData && !record.settings?.whole_mounts,
     );
 
   const releaseOf = ({ name, record }: RecordedApp) => deployDirectory(deployRoot, name, record);
@@ -60,19 +58,15 @@ export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
     return (await Promise.all((await releaseDirsInUse(release)).map(find))).flat();
   }
 
-  /** Returns the paths that could not be copied. */
-  async function copyFilesOf(app: RecordedApp): Promise<string[]> {
-    const failed: string[] = [];
+  async function copyFilesOf(app: RecordedApp): Promise<void> {
     for (const file of await replacedFilesIn(releaseOf(app))) {
-      const isCopied = await copyReplacedFile(file).catch((thrown) => {
-        const { message } = asCoveyError(thrown);
-        if (errors.isNew(message, app.name))
-          logger.warn({ app: app.name }, `Cannot copy ${file.path} into its volume: ${message}`);
-        return false;
-      });
-      if (!isCopied) failed.push(file.path);
+      const fault = await copyReplacedFile(file).then(
+        (isCopied) => (isCopied ? undefined : 'It is in use. A deploy of the app stores it.'),
+        (thrown) => asCoveyError(thrown).message,
+      );
+      if (fault !== undefined && errors.isNew(fault, app.name))
+        logger.warn({ app: app.name }, `Cannot copy ${file.path} into its volume: ${fault}`);
     }
-    return failed;
   }
 
   async function prepareVolumes(dir: string, stopsApp: boolean): Promise<void> {
@@ -90,11 +84,8 @@ export function createReplacedFileCopier(deps: CopierDeps): ReplacedFileCopier {
 
   return {
     async copyAll() {
-      const next: typeof uncopied = new Map();
-      for (const app of masteredApps()) next.set(app.name, await locked(app.name, () => copyFilesOf(app)));
-      uncopied = next;
+      for (const app of masteredApps()) await locked(app.name, () => copyFilesOf(app));
     },
-    uncopiedFiles: (app) => uncopied.get(app) ?? [],
     async aroundStep({ app: name, action, undoes }, work) {
       if (action.kind === 'stop' && !undoes) {
         const result = await work();

@@ -32,6 +32,8 @@ const DATA_KEEPING_STEPS: ReadonlySet<ActionKind> = new Set([
   'expect',
   'fence',
   'fetch',
+  'file-conflicts',
+  'files',
   'halt',
   'health',
   'hold',

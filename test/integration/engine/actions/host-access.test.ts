@@ -284,6 +284,12 @@ describe.each([
       { files: SCRIPT },
     ],
     [
+      'a proxy to a DNS name, which may be that of another container',
+      { web: site('reverse_proxy $$CONTAINER:80 blog.example.test:80') },
+      /blog.example.test:80/,
+      { web: site('reverse_proxy $$CONTAINER:80') },
+    ],
+    [
       'a proxy to another container',
       { web: site('reverse_proxy $$CONTAINER:80 blog-web-1:80') },
       /blog-web-1:80/,

@@ -21,7 +21,7 @@ it('uploads only the data directories that fill a new volume', () => {
     settings: { path: 'app', files: [], paths: [{ path: './unmounted', use: 'data' }] },
     config: { services: { web } },
     paths: [dataPath('old'), dataPath('new'), { ...dataPath('tmp'), protection: 'cache', seed: undefined }],
-    volumes: ['shop_old'],
+    app: { volumes: ['shop_old'], paths: [] },
   });
   expect(selection).toEqual({
     defining: [],
@@ -43,7 +43,7 @@ it('compares the directory that a named volume is bound to with that volume', ()
       { ...dataPath('settings'), path: 'bound' },
       { ...dataPath('plain'), path: 'plain', seed: undefined },
     ],
-    volumes: ['shop_settings', 'shop_plain'],
+    app: { volumes: ['shop_settings', 'shop_plain'], paths: [] },
   });
   expect(inVolumes).toEqual([{ directory: 'app/settings', volume: 'shop_settings', mounts: [] }]);
 });

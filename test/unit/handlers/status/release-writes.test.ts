@@ -3,10 +3,9 @@ import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.t
 import { fakeMemory } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
-const writes = [{ app: 'shop', deployId: '1', paths: ['./app.db'], replaced: [] }];
 const lease = { incarnation: 'x', counter: 1, apps: ['shop'], guarded: true };
 
-function statusWith(master: NodeStatus, record: object = { settings: {} }) {
+function statusWith(master: NodeStatus, record: object = { settings: { whole_mounts: true } }) {
   const placement = { master: 'n1', slave: 'n2', protection_goal: { replica: true, failover: true } };
   const containers = [{ app: 'shop', service: 'web', name: 'shop-web-1', state: 'running' }];
   const nodes = [{ name: 'n1', containers, ...master }, { name: 'n2' }, { name: 'n3' }];
@@ -21,26 +20,13 @@ function statusWith(master: NodeStatus, record: object = { settings: {} }) {
   );
 }
 
-it('unprotected writes are one problem, count as unreplicated, and make the failover manual', async () => {
-  expect((await statusWith({})).risks).toMatchObject([{ failover: 'automatic', unreplicated: [] }]);
-  const { details, risks } = await statusWith({ writes });
-  expect(identities(details)).toEqual(['unprotected-writes shop n1']);
-  expect(risks).toMatchObject([{ failover: 'manual', unreplicated: ['./app.db'] }]);
-});
-
-it('the writes of an app without settings are a notice, and do not change its failover', async () => {
-  const { details, risks } = await statusWith({ writes }, {});
+it('an app whose mounts are not converted yet is a notice, and fails over automatically', async () => {
+  expect((await statusWith({})).details).toEqual([]);
+  const { details, risks } = await statusWith({}, { settings: {} });
   expect(details).toMatchObject([
-    { severity: 'notice', fix: expect.stringContaining('covey app adopt shop --data ./app.db') },
+    { severity: 'notice', fix: expect.stringContaining('covey app update shop') },
   ]);
-  expect(risks).toMatchObject([{ failover: 'automatic', unreplicated: ['./app.db'] }]);
-});
-
-it('a file whose link the app has replaced gets the command that stores it again', async () => {
-  const { details } = await statusWith({ writes: writes.map((each) => ({ ...each, replaced: each.paths })) });
-  expect(details?.[0]?.fix).toMatch(
-    /^The app has replaced \.\/app\.db .*`covey snapshot create shop --stop`/,
-  );
+  expect(risks).toMatchObject([{ failover: 'automatic' }]);
 });
 
 it('files that were saved from earlier releases are listed, even for a destroyed app', async () => {

@@ -461,6 +461,7 @@ describe('Up', () => {
     expect(cluster.fetched()?.settings?.settings).toEqual({
       ...changeSettings(undefined, { paths }),
       own_proxy_network: true,
+      whole_mounts: true,
       adopted: true,
       keeps_host_network: true,
       stores_configs: true,
@@ -521,6 +522,8 @@ describe('Deploy', () => {
     expect(cluster.fetched()?.settings?.settings).toEqual({
       ...settings,
       own_proxy_network: true,
+      whole_mounts: true,
+      finds_data_files: true,
       source: { kind: 'git', repo: git.repo, branch: 'cart' },
     });
     expect(messages).toContainEqual(

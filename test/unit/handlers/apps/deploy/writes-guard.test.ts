@@ -1,17 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { recordSchema } from '../../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../../src/app/releases.ts';
-import { appSettingsSchema } from '../../../../../src/app/settings/settings.ts';
 import { withWritesConsent } from '../../../../../src/cli/discard-writes.ts';
-import { unprotectedWritesError } from '../../../../../src/cluster/release-writes.ts';
+import { unprotectedWritesError } from '../../../../../src/docker/release-writes.ts';
 import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
 import type { Action } from '../../../../../src/engine/plan.ts';
 import { planDeploy } from '../../../../../src/engine/planner/deploy.ts';
-import type { DeployInput } from '../../../../../src/engine/planner/deploy-input.ts';
 import { rollbackSettings } from '../../../../../src/handlers/apps/deploy/adoption.ts';
-import { guardReleaseWrites, withDataFiles } from '../../../../../src/handlers/apps/deploy/writes-guard.ts';
+import { guardReleaseWrites } from '../../../../../src/handlers/apps/deploy/writes-guard.ts';
 import { fakeContext } from '../../../../support/context.ts';
-import { fakeMemory } from '../../../../support/memory.ts';
 import { input as deployInput } from '../../../engine/planner/cases.ts';
 
 const WRITES = { paths: ['./last order'], replaced: [] };
@@ -27,7 +24,6 @@ interface Scenario {
 function cluster({ found = { writes: WRITES }, record = {}, request }: Scenario = {}) {
   const deps = fakeContext({
     deployRoot: '/deploy',
-    memory: fakeMemory({ nodes: [{ name: 'n1', writes: [{ app: 'shop', deployId: '1', ...WRITES }] }] }),
   });
   const prepared: Action[] = [];
   const prepare: AppOperation['prepare'] = async (_node, _title, action) => {
@@ -38,20 +34,16 @@ function cluster({ found = { writes: WRITES }, record = {}, request }: Scenario 
   const app = { operation, existing: { name: 'shop', record: recordWith(record) } };
   return {
     prepared,
-    guard: (input?: object) =>
-      guardReleaseWrites(deps, { ...app, ...(input && { input: input as DeployInput }) }),
-    settingsWith: (paths: object[]) => withDataFiles(deps, appSettingsSchema.parse({ paths }), app),
+    guard: () => guardReleaseWrites(deps, app),
   };
 }
 
 describe('an operation that replaces a release with unprotected writes', () => {
-  it('is refused, with commands that a shell accepts', async () => {
+  it('is refused, and names the deploy that converts the app', async () => {
     await expect(cluster().guard()).rejects.toMatchObject({
       code: 'refused',
       reason: 'unprotected-writes',
-      hint: expect.stringMatching(
-        /`covey volume add shop '.\/last order'`.*`covey volume ignore shop '.\/last order'`/,
-      ),
+      hint: expect.stringContaining('`covey app update shop`'),
     });
   });
 
@@ -62,16 +54,8 @@ describe('an operation that replaces a release with unprotected writes', () => {
     });
   });
 
-  it("uses the lost master's last report in a failover, unless that is about another release", async () => {
-    const failover = { data: { from: 'replicas' } };
-    const { guard, prepared } = cluster();
-    await expect(guard(failover)).rejects.toMatchObject({ reason: 'unprotected-writes' });
-    expect(prepared).toEqual([]);
-    expect(await cluster({ record: { deploy_id: '2' } }).guard(failover)).toEqual({});
-  });
-
-  it('is not checked for an app without settings', async () => {
-    const { guard, prepared } = cluster({ record: { settings: null } });
+  it.each([null, { whole_mounts: true }])('is not checked with the settings %j', async (settings) => {
+    const { guard, prepared } = cluster({ record: { settings } });
     expect([await guard(), prepared]).toEqual([{}, []]);
   });
 });
@@ -89,15 +73,6 @@ it('a release that has no writes yet is checked again before the commit, if it h
   expect(await cluster({ found: {} }).guard()).toEqual({});
 });
 
-describe('the settings of an Up', () => {
-  it('mark a new data path that is a file only in the running release', async () => {
-    const settings = await cluster({ found: { files: { './state': 'other' } } }).settingsWith([
-      { path: './state', use: 'data' },
-    ]);
-    expect(settings).toMatchObject({ finds_data_files: true, paths: [{ path: './state', file: 'other' }] });
-  });
-});
-
 it('a rollback to a release from before a file became data keeps its volume', () => {
   const paths = [{ path: './app.db', use: 'data', file: 'sqlite' }];
   const target = { record: recordWith({}) } as PastRelease;
@@ -108,7 +83,7 @@ it('a rollback to a release from before a file became data keeps its volume', ()
 
 describe('the CLI', () => {
   const run = async ({ discardWrites }: { discardWrites?: true }) => {
-    if (!discardWrites) throw unprotectedWritesError('shop', WRITES);
+    if (!discardWrites) throw unprotectedWritesError('shop', WRITES.paths);
     return 'done';
   };
 

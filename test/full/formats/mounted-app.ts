@@ -1,0 +1,93 @@
+// An app that writes next to its code and has nested mounts. Up to format 5, each data path had its own volume.
+import { expect, it } from 'vitest';
+import { covey, must, record } from '../../e2e/support.ts';
+import type { StoredApp } from './git-app.ts';
+import { projectOnNode } from './project.ts';
+
+const APP = 'mounted';
+const COMPOSE_FILE = `services:
+  web:
+    image: debian:trixie-slim
+    command: [sleep, infinity]
+    stop_signal: SIGKILL
+    working_dir: /app
+    volumes: ["./app:/app", "./data:/data"]
+  media:
+    image: debian:trixie-slim
+    command: [sleep, infinity]
+    stop_signal: SIGKILL
+    volumes: ["./data/media:/media"]
+`;
+const DATA_FILES = 'app.sqlite db.json uploads/list /data/list /data/media/list';
+
+const { up, writeProject } = projectOnNode(APP);
+const cli = (...args: string[]) => must('node1', 'covey', ...args);
+const inWeb = (script: string) => must('node2', 'covey', 'exec', APP, 'web', '--', 'sh', '-ec', script);
+/** The app saves db.json by a rename. */
+const addRow = (row: string) =>
+  inWeb(`for file in ${DATA_FILES}; do echo ${row} >>$file; done; cp db.json new; mv new db.json`);
+
+async function expectApp(release: string, rows: string): Promise<void> {
+  expect(await inWeb(`cat main.py; for file in ${DATA_FILES}; do xargs <$file; done`)).toBe(
+    `${release}\n${`${rows}\n`.repeat(5)}`,
+  );
+}
+
+async function write(): Promise<void> {
+  const seeds = ['app/app.sqlite', 'app/db.json', 'app/uploads/list', 'data/list', 'data/media/list'];
+  await writeProject({
+    'compose.yaml': COMPOSE_FILE,
+    'app/main.py': 'one\n',
+    ...Object.fromEntries(seeds.map((path) => [path, 'seed\n'])),
+  });
+  await up('--master', 'node3', '--slave', 'node2', '--no-failover', '--yes');
+  await addRow('first');
+  await inWeb('mkdir logs; echo paid >logs/payments.csv');
+}
+
+function declareTests(): void {
+  it('is not moved away from the files in its release directory', async () => {
+    expect((await record(APP))?.volumes).toHaveLength(5);
+    const { exitCode, stderr } = await covey('node1', 'move', APP, '--to', 'node1');
+    expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining('./app/logs/payments.csv')]);
+  });
+
+  it('gets one volume for each outermost mount in its next deploy, with all its files', async () => {
+    await addRow('second');
+    await writeProject({ 'app/main.py': 'two\n' });
+    await up('--rehearse');
+    await up();
+    await expectApp('two', 'seed first second');
+    expect((await record(APP))?.volumes).toHaveLength(2);
+    expect(
+      await inWeb('ln /data/list /data/media/link; ln app.sqlite uploads/link; cat logs/payments.csv'),
+    ).toBe('paid\n');
+    expect(await must('node2', 'covey', 'exec', APP, 'media', '--', 'cat', '/media/link')).toContain(
+      'second',
+    );
+    expect(await must('node3', 'sh', '-c', 'ls /deploy/.written 2>/dev/null || true')).not.toContain(APP);
+  });
+
+  it('returns to the old release with its data, and converts again', async () => {
+    await addRow('discarded');
+    await cli('rollback', APP, '--yes');
+    await expectApp('one', 'seed first second');
+    await addRow('third');
+    await up();
+    await expectApp('two', 'seed first second third');
+  });
+
+  it('keeps its volumes in a rollback of the code, and moves with them', async () => {
+    await addRow('fourth');
+    await cli('rollback', APP, '--code-only', '--yes');
+    await cli('move', APP, '--to', 'node1');
+    await expectApp('one', 'seed first second third fourth');
+  });
+}
+
+export const mountedApp: StoredApp = {
+  title: 'an app with nested mounts',
+  name: () => APP,
+  write,
+  declareTests,
+};
