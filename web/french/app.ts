@@ -137,7 +137,7 @@ export const FRENCH_APP: Readonly<Record<string, string>> = {
   'Copy the output': 'Copier la sortie',
   Steps: 'Étapes',
   Progress: 'Progression',
-  'Continue without the unprotected data': 'Continuer sans les données non protégées',
+  "Continue without the app's changes": 'Continuer sans les modifications de l’application',
   'Show the maintenance page and convert the database':
     'Afficher la page de maintenance et convertir la base de données',
   'Computing the plan. Nothing has changed yet.': 'Calcul du plan. Rien n’a encore été modifié.',

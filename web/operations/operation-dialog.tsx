@@ -101,7 +101,7 @@ export function OperationDialog({ call: formCall, onStarted, awaitsResult, child
       </div>
       {loss && (
         <Checkbox
-          label={t('Continue without the unprotected data')}
+          label={t("Continue without the app's changes")}
           value={loss === acceptedLoss}
           onChange={(isOn) => setAcceptedLoss(isOn ? loss : '')}
         />

@@ -8,7 +8,7 @@ useBrowser();
 
 const app = 'shop_main.41111';
 const warning = createWarning('unprotected-writes', fileConflictTexts(app, ['./app.sqlite']));
-const CONSENT = 'Continue without the unprotected data';
+const CONSENT = "Continue without the app's changes";
 const discardWrites = true;
 
 type Ui = Awaited<ReturnType<typeof openPage>>;

@@ -232,7 +232,9 @@ function isReported(
     return summary.differences.some((each) => each.id === id && namesAll(each.subjects));
   if (place === 'ports') return namesAll(summary.ports.map(({ service }) => service));
   if (place === 'data')
-    return summary.paths.some(({ mounts, protection }) => protection === 'replicated' && namesAll(mounts));
+    return summary.paths.some(
+      ({ mounts, protection }) => ['replicated', 'code'].includes(protection) && namesAll(mounts),
+    );
   return warningDetails.some(({ reason, subject }) => reason === place && namesAll([subject]));
 }
 
