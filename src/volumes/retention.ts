@@ -1,5 +1,5 @@
 import { HOUR_MS, MINUTE_MS } from '../lib/durations.ts';
-import { isReplicationSnapshot, newestCompleteSet } from './sets.ts';
+import { isManualSnapshot, isReplicationSnapshot, newestCompleteSet } from './sets.ts';
 import { bySnapshotDate, type SnapshotName } from './snapshot-name.ts';
 
 export type RetentionCandidate = SnapshotName & {
@@ -35,7 +35,7 @@ const THINNING_AGES_MS = [5 * MINUTE_MS, HOUR_MS];
  * older than d. Periods are counted from the epoch, in UTC.
  *
  * These snapshots never expire: the newest plain one, from which the volume would be restored;
- * protected, undated and partially received ones; and safety snapshots, which a user has to
+ * protected, manual, undated and partially received ones; and safety snapshots, which a user has to
  * inspect. Buttervolume's sent markers are evaluated separately for each host, so a marker never
  * displaces a plain snapshot. The newest marker of each host is retained: Buttervolume uses it as
  * the parent of the next increment, and it may be the only state that both nodes have.
@@ -63,7 +63,8 @@ export function selectExpiredSnapshots(
   const { replicated = [], alike = [] } = options.sets ?? {};
   const complete = snapshots.filter(({ subvolume }) => subvolume.readonly);
   const newestSet = new Set(newestCompleteSet(complete, replicated).map(({ name }) => name));
-  const isProtected = (name: string) => newestSet.has(name) || options.isProtected(name);
+  const manual = new Set(complete.filter(isManualSnapshot).map(({ name }) => name));
+  const isProtected = (name: string) => newestSet.has(name) || manual.has(name) || options.isProtected(name);
   const candidates = complete
     .filter((each) => each.volume === volume || alike.includes(each.volume))
     .filter(canExpire)

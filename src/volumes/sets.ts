@@ -10,6 +10,9 @@ import type { SnapshotName } from './snapshot-name.ts';
  */
 const REPLICATION_STAMP_UNIT = 10_000;
 
+/** The date of a set that a user has requested has this remainder. No purge deletes such a set. */
+const MANUAL_STAMP_REMAINDER = 5_000;
+
 /**
  * A set is ignored if every volume has a snapshot that is this many microseconds later. The app
  * then ran without sets for a while, such as after its adoption was rolled back.
@@ -19,10 +22,15 @@ const SUPERSEDED_AFTER = 10 * 60 * 1_000_000;
 export const isReplicationSnapshot = ({ kind, at }: SnapshotName): boolean =>
   kind === 'plain' && at !== null && at % REPLICATION_STAMP_UNIT === 0;
 
+export const isManualSnapshot = ({ kind, at }: SnapshotName): boolean =>
+  kind === 'plain' && at !== null && at % REPLICATION_STAMP_UNIT === MANUAL_STAMP_REMAINDER;
+
 /** Returns the first date from `earliest` on that is valid for a set. Dates are in microseconds. */
-export function setStampFrom(earliest: number, isForReplication: boolean): number {
-  if (isForReplication) return Math.ceil(earliest / REPLICATION_STAMP_UNIT) * REPLICATION_STAMP_UNIT;
-  return earliest % REPLICATION_STAMP_UNIT === 0 ? earliest + 1 : earliest;
+export function setStampFrom(earliest: number, isForReplication: boolean, isManual = false): number {
+  if (!isForReplication && !isManual)
+    return earliest % MANUAL_STAMP_REMAINDER === 0 ? earliest + 1 : earliest;
+  const remainder = isManual ? MANUAL_STAMP_REMAINDER : 0;
+  return Math.ceil((earliest - remainder) / REPLICATION_STAMP_UNIT) * REPLICATION_STAMP_UNIT + remainder;
 }
 
 /**

@@ -148,6 +148,8 @@ export interface VolumeStore {
 
 interface SnapshotSetOptions extends BtrfsOptions {
   isForReplication?: boolean | undefined;
+  /** A user has requested the set. */
+  isManual?: boolean | undefined;
   /** The set gets a later date than this, in microseconds. */
   after?: number | undefined;
   /** Runs the creation of the snapshots, for example while the volumes' writers are frozen. */
@@ -200,14 +202,24 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
   /** @param sources the path to snapshot for each volume */
   async function snapshotPathsAsSet(
     sources: ReadonlyMap<string, string>,
-    { signal, isForReplication = false, after = 0, around = (snapshot) => snapshot() }: SnapshotSetOptions,
+    {
+      signal,
+      isForReplication = false,
+      isManual,
+      after = 0,
+      around = (snapshot) => snapshot(),
+    }: SnapshotSetOptions,
   ): Promise<Record<string, string>> {
     const own = (await Promise.all([...sources.keys()].map(snapshotList.namesOf))).flat();
     // The old master may still have a diverged snapshot as a plain one.
     const preceding = [undefined, DIVERGED_LABEL].flatMap((label) => precedingSnapshotsOf(own, label));
     const members: Record<string, string> = {};
     await around(async () => {
-      const stamp = setStampFrom(nextSnapshotStamp([...preceding, { at: after }]), isForReplication);
+      const stamp = setStampFrom(
+        nextSnapshotStamp([...preceding, { at: after }]),
+        isForReplication,
+        isManual,
+      );
       // Concurrent snapshots share a transaction, which is faster than one for each.
       const outcomes = await Promise.allSettled(
         [...sources].map(([volume, source]) => {

@@ -21,10 +21,11 @@ const COLUMNS: readonly Column<SnapshotSet>[] = [
   {
     title: t('Time'),
     width: '35%',
-    cell: ({ at, mark }) => (
+    cell: ({ at, mark, snapshots }) => (
       <>
         {formatSnapshotTime(at)}
         {mark && <small>{t('Safety snapshot: {}', mark)}</small>}
+        {snapshots[0].manual && <small>{t('Manual snapshot')}</small>}
       </>
     ),
   },

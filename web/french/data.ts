@@ -123,6 +123,7 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'The download is incomplete: received {} of {}.': 'Le téléchargement est incomplet : {} reçus sur {}.',
   'Try again. The node may be shutting down, or the file may have been truncated.':
     'Réessayez. Le nœud est peut-être en cours d’arrêt, ou le fichier a été tronqué.',
+  'Manual snapshot': 'Instantané manuel',
   'Safety snapshot: {}': 'Instantané de sécurité : {}',
   Snapshots: 'Instantanés',
   Delete: 'Supprimer',

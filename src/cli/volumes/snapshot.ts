@@ -11,7 +11,8 @@ Takes the snapshots on the app's master, in one operation. A snapshot of a
 running app is crash-consistent, like a disk after a power failure, and
 databases can recover from it. With \`--stop\`, the app is briefly down, and all
 snapshots show the same moment. To return to them later, pass the printed names
-to \`covey snapshot restore APP --snapshot NAME\`.
+to \`covey snapshot restore APP --snapshot NAME\`. For an app with settings,
+they stay until you delete them.
 
 Examples:
   covey snapshot create shop

@@ -85,10 +85,10 @@ export function snapshotsText(
   ].join('\n');
 }
 
-function kindCell({ kind, mark, newest }: HeldSnapshot): string {
+function kindCell({ kind, mark, newest, manual }: HeldSnapshot): string {
   if (kind === 'aside') return `safety snapshot: ${mark}`;
   if (kind === 'sent') return `sent to ${mark}`;
   if (kind === 'unfinished') return 'partially received';
   if (kind === 'undated') return 'no date';
-  return newest ? 'plain, newest' : 'plain';
+  return `${manual ? 'manual' : 'plain'}${newest ? ', newest' : ''}`;
 }

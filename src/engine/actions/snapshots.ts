@@ -28,7 +28,12 @@ export interface SnapshotSetSteps {
   create(
     app: string,
     volumes: readonly string[],
-    options: { signal: AbortSignal; report?: ReportStepProgress; isForReplication?: boolean },
+    options: {
+      signal: AbortSignal;
+      report?: ReportStepProgress;
+      isForReplication?: boolean;
+      isManual?: boolean | undefined;
+    },
   ): Promise<Record<string, string>>;
 }
 
@@ -129,6 +134,8 @@ export const keepStep = defineNodeStep({
     kind: z.literal('keep'),
     volumes: z.array(z.string()),
     skipsMissing: z.boolean().optional(),
+    /** A set is then retained until a user deletes it. */
+    isManual: z.boolean().optional(),
   }),
   names: () => true,
   run: async (
@@ -139,7 +146,10 @@ export const keepStep = defineNodeStep({
     const live = action.skipsMissing ? await store.list() : action.volumes;
     const volumes = action.volumes.filter((volume) => live.includes(volume));
     if (sets?.isUsedBy(mandate.app))
-      return reportSet(await sets.create(mandate.app, volumes, { signal, report }), report);
+      return reportSet(
+        await sets.create(mandate.app, volumes, { signal, report, isManual: action.isManual }),
+        report,
+      );
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       const name = await store.snapshot(volume, { signal });

@@ -30,6 +30,7 @@ export function planSnapshot(
   input: VolumePlanInput & {
     volumes: readonly string[];
     stop: boolean;
+    isManual?: boolean;
     to?: string | undefined;
     around?: Pick<AppBackupSettings, 'before' | 'after'> | null | undefined;
   },
@@ -64,6 +65,7 @@ export function planSnapshot(
   const from = steps.add(record.master, 'take a snapshot of each volume', {
     kind: 'keep',
     volumes: [...volumes],
+    ...(input.isManual && { isManual: true }),
   });
   if (postCommand)
     steps.add(

@@ -173,7 +173,13 @@ export function upToCompleteSet(
 export function snapshotHandler(deps: EngineContext): RpcHandlers['Cluster']['Snapshot'] {
   return ({ app, volumes, stop, wait, planOnly }, call) =>
     operateOnMaster(deps, { app, kind: 'snapshot', wait, planOnly }, call, (found) =>
-      planSnapshot({ ...found, volumes: resolveAppVolumes(found.existing, volumes), stop }),
+      planSnapshot({
+        ...found,
+        volumes: resolveAppVolumes(found.existing, volumes),
+        stop,
+        // No quota limits a tenant's snapshots.
+        isManual: !found.existing.record.owner,
+      }),
     );
 }
 

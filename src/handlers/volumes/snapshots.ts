@@ -10,7 +10,7 @@ import type { HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import { asCoveyError, CoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import { isReplicationSnapshot } from '../../volumes/sets.ts';
+import { isManualSnapshot, isReplicationSnapshot } from '../../volumes/sets.ts';
 import {
   bySnapshotDate,
   newestSnapshotOf,
@@ -166,6 +166,7 @@ export function snapshotRowsOf({ node, snapshots, unfinished }: MasterSnapshots)
     mark: parsed.mark ?? '',
     newest: newest.has(parsed.name),
     periodic: isReplicationSnapshot(parsed),
+    ...(isManualSnapshot(parsed) && { manual: true }),
     parsed,
   });
   return [

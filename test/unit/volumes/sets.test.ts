@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { selectExpiredSnapshots } from '../../../src/volumes/retention.ts';
 import {
+  isManualSnapshot,
   isReplicationSnapshot,
   newestCompleteSet,
   setStampFrom,
@@ -106,4 +107,26 @@ describe('the retention of sets', () => {
     const sets = { ...both, alike: [] };
     expect(purge(parse('a1 b1 a2 b2 a3'), 100 * HOUR_MS, { sets })).toEqual(parse('a2 b2 a3'));
   });
+});
+
+it('retains a manual set for ever, and marks no other set as manual', () => {
+  const nameAt = (at: number) => ({
+    ...assertSnapshotName(formatSnapshotName('db', at)),
+    subvolume: { readonly: true },
+  });
+  for (const offset of [0, 1, 4_999, 5_000, 5_001]) {
+    const stamps = [
+      [false, true],
+      [false, false],
+      [true, false],
+    ].map(([isForReplication = false, isManual]) => setStampFrom(1e15 + offset, isForReplication, isManual));
+    expect(stamps.map((at) => [at >= 1e15 + offset, isManualSnapshot(nameAt(at))])).toEqual([
+      [true, true],
+      [true, false],
+      [true, false],
+    ]);
+  }
+  const snapshots = [1e15 + 7, 1e15 + 1e6 + 5_000, 2e15].map(nameAt);
+  const options = { ages: [3_600_000, 86_400_000], now: 2e12, isProtected: () => false };
+  expect(selectExpiredSnapshots(snapshots, 'db', options)).toEqual([snapshots[0]?.name]);
 });

@@ -24,7 +24,8 @@ import {
   rollBackTransactions,
 } from './open-transactions.ts';
 
-interface SetOptions extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'signal' | 'report'> {
+interface SetOptions
+  extends Pick<Parameters<SnapshotSetSteps['create']>[2], 'signal' | 'report' | 'isManual'> {
   isForReplication?: boolean | undefined;
 }
 
@@ -162,11 +163,10 @@ export function createSnapshotSets(deps: SnapshotSetDeps): SnapshotSets {
     }
   }
 
-  const create: SnapshotSets['create'] = async (app, volumes, { signal, isForReplication, report }) => {
+  const create: SnapshotSets['create'] = async (app, volumes, { report, ...options }) => {
     // A one-off container that started from now on would not be frozen.
     using _held = await holdExecStarts([projectOf(app)]);
-    const found = await findWriters(app, volumes, signal);
-    const options = { signal, isForReplication };
+    const found = await findWriters(app, volumes, options.signal);
     const { snapshots, problem } =
       found.writers.length + found.databases.length > 0
         ? await createFrozen(app, volumes, found, options)
