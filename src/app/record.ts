@@ -148,8 +148,13 @@ export const recordSchema = z.looseObject({
   continues: z.array(z.looseObject({ from: z.number(), until: z.number() })).nullish(),
   /** For volumes that an earlier app had too, the date of its last snapshot in Unix milliseconds. */
   earlier_data: z.array(z.looseObject({ volume: text, until: z.number() })).nullish(),
-  /** The volumes with a converted database, each with the deploy that last converted it. */
-  conversions: z.array(z.looseObject({ volume: text, deploy_id: text })).nullish(),
+  /**
+   * The volumes with a converted database, each with the deploy that last converted it. Those into which a deploy
+   * has merged other volumes are listed too, with the time of its commit in Unix milliseconds.
+   */
+  conversions: z
+    .array(z.looseObject({ volume: text, deploy_id: text, merged_at: z.number().nullish() }))
+    .nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

@@ -17,6 +17,25 @@ export function conversionsField(
 ): Converted {
   if (volumes.length === 0 && !record.conversions) return {};
   const others = ((target ?? record).conversions ?? []).filter(({ volume }) => !volumes.includes(volume));
-  const added = [...new Set(volumes)].map((volume) => ({ volume, deploy_id: record.deploy_id ?? '' }));
+  const added = [...new Set(volumes)].map((volume) => ({
+    ...(target ?? record).conversions?.find((each) => each.volume === volume),
+    volume,
+    deploy_id: record.deploy_id ?? '',
+  }));
   return { conversions: [...others, ...added] };
 }
+
+/** Returns the field with the time at which other volumes were merged into `volumes`. */
+export const withMergeTime = (
+  { conversions }: Converted,
+  volumes: readonly string[],
+  at: number,
+): Converted => ({
+  conversions: conversions?.map((each) =>
+    volumes.includes(each.volume) ? { ...each, merged_at: at } : each,
+  ),
+});
+
+/** Returns whether a snapshot with this date (Unix milliseconds) lacks the data of volumes that were merged later. */
+export const isBeforeMerge = ({ conversions }: Converted, volume: string, at: number): boolean =>
+  conversions?.some((each) => each.volume === volume && at <= (each.merged_at ?? -1)) ?? false;

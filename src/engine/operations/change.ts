@@ -1,3 +1,4 @@
+import { withMergeTime } from '../../app/databases/conversions.ts';
 import { destroyedRecordKey, isKeptAfterDestroy } from '../../app/destroyed-record.ts';
 import type { AccessChange } from '../../app/entrances/change.ts';
 import { formerNamesEntries } from '../../app/former-names.ts';
@@ -41,6 +42,8 @@ export interface RecordUpdate {
   release?: NewRelease;
   /** Set to store the anonymous volumes that the new containers have. */
   unnamed?: UnnamedVolumes;
+  /** The volumes into which the operation has merged others. */
+  extended?: readonly string[];
   /** Set to check a tenant's quotas again in the commit. */
   quota?: QuotaUse | undefined;
   /** Set to check the record's claims again before anything is stopped. */
@@ -95,6 +98,7 @@ export function commitWrites(
   const next = {
     ...change.record,
     ...(change.unnamed && { unnamed: findUnnamedVolumes(change.unnamed, results).all }),
+    ...(change.extended?.length && withMergeTime(change.record, change.extended, Date.now())),
     ...(!existing && { created_at: Date.now() }),
     revision: nextRevision(Date.now(), record, destroyed),
   };

@@ -1,8 +1,10 @@
+import { isBeforeMerge } from '../../app/databases/conversions.ts';
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { assertNotImporting, staysStoppedWarnings } from '../../app/stopped.ts';
 import { restoreCommandOf } from '../../app/suggested-commands.ts';
 import { formatAge } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { isReplicationSnapshot } from '../../volumes/sets.ts';
@@ -36,6 +38,7 @@ export function planRestore(input: RestoreInput, target?: AppRecord): Plan {
   const { name, record } = existing;
   // The import would start the app on the restored data if its final copy has already finished.
   assertNotImporting(existing, 'replace the data of');
+  assertHasMergedData(input);
   const steps = createPlanBuilder(input.coordinator);
   const app = restartSteps(steps, input);
   addSnapshotFetch(steps, record.master, choices);
@@ -52,6 +55,21 @@ export function planRestore(input: RestoreInput, target?: AppRecord): Plan {
     warnings: restoreWarnings(input, steps, label),
     restores: choices.map(({ snapshot }) => snapshot.name),
   };
+}
+
+/** An earlier snapshot would empty the directories that had volumes of their own at its time. */
+function assertHasMergedData({ existing: { name, record }, choices }: RestoreInput): void {
+  const partial = choices.find(({ volume, snapshot }) =>
+    isBeforeMerge(record, volume, (snapshot.at ?? 0) / 1000),
+  );
+  if (partial === undefined) return;
+  throw new CoveyError(
+    'refused',
+    `Snapshot ${partial.snapshot.name} lacks the nested directories that a later deploy has merged into its volume.`,
+    {
+      hint: `Run \`covey rollback ${name}\` to return to a release from before that deploy, and restore then. To only read the snapshot, add \`--to VOLUME\`.`,
+    },
+  );
 }
 
 /** Returns the warnings of a plan that replaces an app's volumes with snapshots. */

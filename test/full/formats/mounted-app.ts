@@ -68,6 +68,17 @@ function declareTests(): void {
     expect(await must('node3', 'sh', '-c', 'ls /deploy/.written 2>/dev/null || true')).not.toContain(APP);
   });
 
+  it('does not empty a nested directory by restoring a snapshot from before the merge', async () => {
+    const { exitCode, stderr } = await covey('node1', 'rollback', APP, '--data-only', '--yes');
+    expect([exitCode === 0, stderr]).toEqual([
+      false,
+      expect.stringContaining('lacks the nested directories'),
+    ]);
+    await cli('snapshot', 'create', APP);
+    await cli('snapshot', 'restore', APP, '--yes');
+    await expectApp('two', 'seed first second');
+  });
+
   it('returns to the old release with its data, and converts again', async () => {
     await addRow('discarded');
     await cli('rollback', APP, '--yes');

@@ -180,10 +180,8 @@ function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployP
   const { operation, old, records, live, claimContext, viewer, owner, hasRun, releases } = deploy;
   const { record } = input;
   const { takes, driver } = deploy.release;
-  const converted = [
-    ...(input.conversions?.list.map(({ target }) => target.source) ?? []),
-    ...extendedVolumesOf(input),
-  ];
+  const extended = extendedVolumesOf(input);
+  const converted = [...(input.conversions?.list.map(({ target }) => target.source) ?? []), ...extended];
   const stepOnMaster = (kind: ActionKind) =>
     plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';
   return {
@@ -192,6 +190,7 @@ function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployP
       ...conversionsField(record, { volumes: converted, target: input.target?.record }),
       ...deploy.spec.recordFields?.(record, plan),
     },
+    extended,
     access: deploy.access,
     release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
     unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
