@@ -201,7 +201,9 @@ const forbidden = [
     comment: 'Use a query in src/app/entrances, or move the code to render.',
     // These two files only validate a stored HAPROXY for `render`.
     from: { path: directory('proxy'), pathNot: '^src/proxy/(app-parts|good-parts)[.]ts$' },
-    to: { path: '^src/render/(caddyfile/(app|describe|lexer|parser)|haproxy/(binds|definition|describe))[.]ts$' },
+    to: {
+      path: '^src/render/(caddyfile/(app|describe|lexer|parser)|haproxy/(binds|definition|describe))[.]ts$',
+    },
   },
   { name: 'no-orphans', from: { orphan: true, path: '^(src|lab|bench|docs)/' }, to: {} },
   {

@@ -56,7 +56,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const catalog = catalogFeature(core);
   const images = imagesFeature(core, access, tenants, volumes, releases, disks, catalog.findChangedTemplates);
   const reconciler = createReconciler(core, releases, images, operations);
-  const containers = containersFeature(core, secrets, releases, images);
+  const containers = containersFeature(core, secrets, releases, images, volumes);
   const apps = appsFeature(
     core,
     operations,

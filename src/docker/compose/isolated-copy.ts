@@ -13,6 +13,7 @@ import {
   OFFLINE_KEY,
   type OfflineProject,
   offlineNetworkDefinition,
+  type RelayedHost,
   relayLinks,
 } from '../offline/model.ts';
 import { COPY_SUBNET } from '../offline/subnets.ts';
@@ -26,6 +27,13 @@ import type { SecretFile } from './secret-files.ts';
  * network. It cannot collide with an app's project, which never contains a "-".
  */
 export const COPY_PROJECT = 'covey-proof';
+
+/** The links between the copies of linked apps. Each copy is a project with a network of the same name. */
+export interface CopyLinks {
+  outgoing: RelayedHost[];
+  /** The names under which other copies reach the services. */
+  incoming: { host: string; service: string }[];
+}
 
 const isUnusedKey = (key: string): boolean =>
   key.startsWith('x-') || hasKeyTrait('services.*', key, 'not-temporary');
@@ -53,6 +61,9 @@ interface IsolationOptions {
   stoppedServices?: readonly string[] | undefined;
   /** If true, the copy can reach the hosts that the release allows for rehearsals. */
   allowsHosts?: boolean | undefined;
+  /** The compose project of the copy. Default: `COPY_PROJECT` */
+  project?: string;
+  links?: CopyLinks;
 }
 
 export interface IsolatedCopy {
@@ -75,19 +86,20 @@ export interface IsolatedCopy {
 export function createIsolatedCopy(
   pinned: ProjectModel,
   paths: CopyPaths,
-  { stoppedServices = [], allowsHosts }: IsolationOptions = {},
+  { stoppedServices = [], allowsHosts, project = COPY_PROJECT, links }: IsolationOptions = {},
 ): IsolatedCopy {
-  const hosts = allowsHosts ? allowedHostsOf(pinned) : [];
-  const offline: OfflineProject = { key: 'default', network: COPY_PROJECT, subnet: COPY_SUBNET, hosts };
+  const hosts = [...(allowsHosts ? allowedHostsOf(pinned) : []), ...(links?.outgoing ?? [])];
+  const subnet = project === COPY_PROJECT && { subnet: COPY_SUBNET };
+  const offline: OfflineProject = { key: 'default', network: project, ...subnet, hosts };
   const { services, volumes, secrets, configs, 'x-covey-source': source } = pinned;
   const { tenant: _, ...sourceWithoutTenant } = asObject(source);
   const missing = new Set<string>();
   const images = new Map<string, string>();
   for (const { image } of Object.values(services)) {
     const id = image && retainedImageId(image);
-    if (id) images.set(retainedImageName(COPY_PROJECT, id), image);
+    if (id) images.set(retainedImageName(project, id), image);
   }
-  const mapReleasePath = createPathMapper(paths);
+  const mapReleasePath = createPathMapper(paths, project);
   // The release's own link to the volume of a data file leads to the live data.
   const mapPath: MapPath = (path) => {
     const inLinks = subpathOf(posix.join(paths.release.original, VOLUME_LINKS_DIRECTORY), path);
@@ -123,7 +135,8 @@ export function createIsolatedCopy(
     // containers may have the names on this node.
     const names = [`${paths.project}-${name}-1`, `${paths.project}_${name}_1`];
     if (declared.container_name) names.push(declared.container_name);
-    return [name, toTemporaryService(isolated, { names, mapPath, links: relayLinks(offline) })];
+    names.push(...(links?.incoming ?? []).flatMap(({ host, service }) => (service === name ? host : [])));
+    return [name, toTemporaryService(isolated, { project, names, mapPath, links: relayLinks(offline) })];
   });
   const copyVolumes = Object.entries(volumes ?? {}).map(([key, declared]) => {
     const device = paths.volumes.get(declared?.name ?? key);
@@ -132,9 +145,9 @@ export function createIsolatedCopy(
   });
   return {
     config: {
-      name: COPY_PROJECT,
+      name: project,
       services: Object.fromEntries(entries),
-      networks: { default: offlineNetworkDefinition(COPY_PROJECT) },
+      networks: { default: offlineNetworkDefinition(project) },
       [OFFLINE_KEY]: offline,
       volumes: Object.fromEntries(copyVolumes),
       secrets: mapFileSources(secrets),
@@ -157,10 +170,13 @@ type MapPath = (path: string) => string | undefined;
  * Returns a function that maps a path of the app to the copy's path, or to undefined if the copy
  * has no equivalent.
  */
-function createPathMapper({ project, release, secrets, leaving: escaping }: CopyPaths): MapPath {
+function createPathMapper(
+  { project, release, secrets, leaving: escaping }: CopyPaths,
+  copyProject: string,
+): MapPath {
   const directories = [
     { was: release.original, is: release.copy },
-    { was: posix.join(secrets, project), is: posix.join(secrets, COPY_PROJECT) },
+    { was: posix.join(secrets, project), is: posix.join(secrets, copyProject) },
   ];
   return (path) => {
     const normalized = posix.normalize(path);
@@ -173,7 +189,12 @@ function createPathMapper({ project, release, secrets, leaving: escaping }: Copy
 /** Moves an isolated service into the copy's project, where it has one container of the lowest priority. */
 function toTemporaryService(
   isolated: ProjectService,
-  { names, mapPath, links }: { names: readonly string[]; mapPath: MapPath; links: readonly string[] },
+  {
+    project,
+    names,
+    mapPath,
+    links,
+  }: { project: string; names: readonly string[]; mapPath: MapPath; links: readonly string[] },
 ): ProjectService {
   const { deploy, networks, network_mode: mode, labels, image } = isolated;
   const aliases = Object.values(networks ?? {}).flatMap((each) => each?.aliases ?? []);
@@ -182,7 +203,7 @@ function toTemporaryService(
   const id = image && retainedImageId(image);
   return {
     ...Object.fromEntries(Object.entries(isolated).filter(([key]) => !isUnusedKey(key))),
-    ...(id && { image: retainedImageName(COPY_PROJECT, id) }),
+    ...(id && { image: retainedImageName(project, id) }),
     ...(labels?.[IMAGE_LABEL] && { labels: { [IMAGE_LABEL]: labels[IMAGE_LABEL] } }),
     ...(!mode && {
       networks: { default: { aliases: [...new Set([...names, ...aliases])] } },

@@ -8,6 +8,11 @@ import { type AllowedHost, allowedHostSchema } from '../../app/definition/allowe
 /** The key in a pinned file that describes the network to create before the project starts. */
 export const OFFLINE_KEY = 'x-covey-offline';
 
+/** With `network`, the host is a service in that other offline network. */
+const relayedHostSchema = allowedHostSchema.extend({ network: z.string().optional() });
+
+export type RelayedHost = z.output<typeof relayedHostSchema>;
+
 const offlineProjectSchema = z.object({
   /** The key in `networks`, and the name in Docker, of the network that all services are on. */
   key: z.string(),
@@ -15,7 +20,7 @@ const offlineProjectSchema = z.object({
   /** If absent, the node selects a free one. */
   subnet: z.string().optional(),
   // Compose prints null for an empty list.
-  hosts: z.array(allowedHostSchema).nullable(),
+  hosts: z.array(relayedHostSchema).nullable(),
 });
 
 export type OfflineProject = z.output<typeof offlineProjectSchema>;

@@ -7,10 +7,12 @@ import type { Core, Feature } from '../feature.ts';
 import type { ImagesFeature } from '../images/index.ts';
 import type { ReleasesFeature } from '../releases/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
+import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { cronJobs } from './cron-jobs.ts';
 import { containerExecHandler, execHandler } from './exec.ts';
 import type { RunCopy } from './isolated-copies/copy.ts';
 import { createCopyRunner } from './isolated-copies/copy-runner.ts';
+import { createLinkTargets } from './isolated-copies/link-targets.ts';
 import { containerLogsHandler, logsHandler } from './logs.ts';
 import { createActiveRuns } from './one-off/active-runs.ts';
 import { containerRunHandler, runHandler } from './one-off/run.ts';
@@ -36,9 +38,10 @@ export interface ContainersFeature extends Feature {
  */
 export function containersFeature(
   core: Core,
-  { files }: SecretsFeature,
+  { files, vault }: SecretsFeature,
   { compose }: ReleasesFeature,
   { regainImage, trackPull, update }: ImagesFeature,
+  { sets }: Pick<VolumesFeature, 'sets'>,
 ): ContainersFeature {
   const { config, docker: engine, store, guards, watched, cluster } = core;
   const { health, cutover } = config;
@@ -74,7 +77,9 @@ export function containersFeature(
   // A command of a paused app waits like the app itself.
   const forbids = (app: string) => keeper.forbids(app) && !keeper.isPaused(app);
   const connectThroughSidecar = createSidecarConnector({ engine, temporary, relayImage });
-  const copies = createCopyRunner({ ...deps, store, health, secrets: files });
+  const setVolumesOf = (app: string) => failoverSetVolumesIn(watched.view.get(), app);
+  const linkTargets = createLinkTargets({ ...cluster, store, docker: engine, vault, sets, setVolumesOf });
+  const copies = createCopyRunner({ ...deps, store, health, secrets: files, linkTargets });
   const cron = cronJobs({ ...deps, update });
   return {
     runCopy: copies.run,
@@ -90,6 +95,7 @@ export function containersFeature(
       },
       Peer: {
         ...savedLogs.handlers,
+        SendLinkTarget: linkTargets.send,
         ContainerLogs: containerLogsHandler(deps),
         ContainerExec: containerExecHandler(deps),
         ContainerRun: containerRunHandler({ ...deps, trackPull, runs, forbids }),
@@ -113,7 +119,10 @@ export function containersFeature(
           if (temporary.mayHaveLeftovers() || containers.some(temporary.isLeftover))
             await temporary.removeLeftovers();
       },
-      'isolated copy cleanup': copies.keepSwept,
+      'isolated copy cleanup': async (signal) => {
+        await linkTargets.sweep(signal);
+        await copies.keepSwept(signal);
+      },
     },
     close: () => savedLogs.saver.flushed().finally(temporary.close),
   };

@@ -12,8 +12,8 @@ export { createCopyScheduler } from './isolated-copies/copy-schedule.ts';
 export {
   assertMemoryForCopy,
   copyReleaseDirectory,
-  vaultSecretReader,
 } from './isolated-copies/local-source.ts';
 export { siteHeadersOf } from './isolated-copies/observe-copy.ts';
 export { countFiles, type FileTotals, formatProbedPage, probePage } from './isolated-copies/probes.ts';
+export { cloneLocalApp, currentContentsOf, type LocalAppDeps } from './isolated-copies/replica-contents.ts';
 export { parseCallRequest } from './start-message.ts';

@@ -12,16 +12,17 @@ import {
   assertMemoryForCopy,
   type CopyOptions,
   type CopyResult,
+  type LocalAppDeps,
   type ReplicaComparison,
   type RunCopy,
   streamCopyEvents,
 } from '../containers/index.ts';
 import { loadAppOwner } from '../tenants/index.ts';
 import { type CompareDeps, compareReplicas } from './compare-replica.ts';
-import { type ReplicaSourceDeps, replicaSource } from './replica-source.ts';
+import { replicaSource } from './replica-source.ts';
 import { type FailoverTestState, updateFailoverTest } from './test-state.ts';
 
-interface TestReplicaDeps extends ReplicaSourceDeps, CompareDeps, Pick<ClusterContext, 'memory'> {
+interface TestReplicaDeps extends LocalAppDeps, CompareDeps, Pick<ClusterContext, 'memory'> {
   runCopy: RunCopy;
   locks: Pick<Locks, 'holder'>;
 }

@@ -1,9 +1,13 @@
-import type { AllowedHost } from '../../app/definition/allowed-hosts.ts';
 import { composeNetworkLabels } from '../../docker/compose/plain-networks.ts';
 import { PEER_CONTAINER } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { blockConnectionsToNode, RELAY_BRIDGE } from '../../docker/offline/firewall.ts';
-import { type OfflineProject, offlineBridgeName, relayName } from '../../docker/offline/model.ts';
+import {
+  type OfflineProject,
+  offlineBridgeName,
+  type RelayedHost,
+  relayName,
+} from '../../docker/offline/model.ts';
 import { isRelay, relayCommand, removeRelays } from '../../docker/offline/relay.ts';
 import { isOfflinePreviewNetwork } from '../../docker/preview/offline.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -45,13 +49,17 @@ export function createOfflineNetworks({
   const preparedAt = new Map<string, number>();
   const withLock = createKeyedLock();
 
-  async function startRelay(name: string, { host }: AllowedHost, signal: AbortSignal): Promise<void> {
-    await engine.connect(RELAY_NETWORK, name, { signal });
+  async function startRelay(
+    name: string,
+    { host, network }: RelayedHost,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await engine.connect(network ?? RELAY_NETWORK, name, { signal });
     await engine.startContainer(name, { signal });
     // An app may connect as soon as it starts, and may not retry.
     const listens = async () => (await engine.logs(name, { lines: 1, signal })) !== '';
     if (!(await pollUntil(listens, RELAY_START, signal)))
-      throw new CoveyError('timeout', `The relay to the allowed host ${host} did not start in time.`, {
+      throw new CoveyError('timeout', `The relay to ${host} did not start in time.`, {
         hint: 'Check the load of the node, and try again.',
       });
   }
@@ -69,7 +77,8 @@ export function createOfflineNetworks({
     });
     const existing = await removeRelays(engine, network, { retained: [...relays.keys()], signal });
     if (relays.size === 0) return;
-    await engine.createNetwork(RELAY_NETWORK, { bridge: RELAY_BRIDGE, signal });
+    if (offline.hosts?.some((host) => host.network === undefined))
+      await engine.createNetwork(RELAY_NETWORK, { bridge: RELAY_BRIDGE, signal });
     const [image, forbidden] = [await relayImage(signal), await nodeAddresses()];
     for (const [name, host] of relays)
       if (!existing.includes(name))

@@ -2,6 +2,7 @@ import { statfs } from 'node:fs/promises';
 import { DURABLE_PREFIX } from '../../app/keys.ts';
 import { openContainerFreezer } from '../../docker/freezer.ts';
 import { createMountAccess } from '../../docker/mount-access.ts';
+import type { SnapshotSetSteps } from '../../engine/actions/snapshots.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
 import type { Check } from '../../lib/check.ts';
 import { logFailedWrite } from '../../lib/state-file.ts';
@@ -58,6 +59,7 @@ export interface VolumesFeature extends Feature, Pick<VolumeTransfers, 'pace' | 
   };
   purger: Pick<Purger, 'sweep'>;
   sendLastState: SendLastState;
+  sets: SnapshotSetSteps;
   replicaChecks: ReplicaChecks;
   /** Set when the replication state of a volume changes. */
   replicationChanges: Watched<void>;
@@ -142,6 +144,7 @@ export async function volumesFeature({
         checkClock(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
     },
     purger,
+    sets,
     sendLastState: createLastStateSender({ gate, store, sets, replicas, transfers, logger }),
     replicaChecks: createReplicaChecks({ ...transfers, node, store, logger }),
     replicationChanges,

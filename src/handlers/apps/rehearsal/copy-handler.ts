@@ -1,7 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { deployDirectory, type NamedRecord, parseRecord } from '../../../app/record.ts';
-import { isAppStopped, stoppedServicesOf } from '../../../app/stopped.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { updateReleaseFiles } from '../../../docker/code-volumes/release-update.ts';
 import type { MountAccess } from '../../../docker/mount-access.ts';
@@ -18,9 +17,9 @@ import {
   assertMemoryForCopy,
   type CopySource,
   copyReleaseDirectory,
+  currentContentsOf,
   type RunCopy,
   streamCopyEvents,
-  vaultSecretReader,
 } from '../../containers/index.ts';
 import type { Vault } from '../../secrets/index.ts';
 import { loadAppOwner } from '../../tenants/index.ts';
@@ -68,7 +67,7 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
       release: 'Run the rehearsal again.',
       variables: 'Run the rehearsal again.',
       secret: (name) => `Run \`covey secret set ${app} ${name}\`.`,
-      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network, another app or a host path to start. ${isolationAdvice(next)}`,
+      response: `${app} was not changed. A deploy would probably have the same fault, unless the release needs the network or a host path to start. ${isolationAdvice(next)}`,
     },
     // Scheduled updates often run at the same time, so a deploy must not cancel a rehearsal.
     yieldsTo: ['adopt'],
@@ -105,14 +104,8 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
       await updateReleaseFiles(seeding.releaseDir, { volumePath, signal });
       for (const volume of Object.keys(copy.snapshots))
         await seedDataParts({ ...seeding, volume }, volumePath(volume), signal);
-      return {
-        name: app,
-        record,
-        // An app that is stopped as a whole is tested as it would run after `covey start`.
-        stoppedServices: isAppStopped(record) ? [] : stoppedServicesOf(record),
-        summary: Object.keys(copy.snapshots).length > 0 ? 'current data' : 'no replicated data',
-        readSecret: vaultSecretReader(deps.vault, next, signal),
-      };
+      const summary = Object.keys(copy.snapshots).length > 0 ? 'current data' : 'no replicated data';
+      return currentContentsOf(deps, next, summary, signal);
     },
     missingPathWarning: (path) =>
       createWarning('rehearsal-lacks-data', {
@@ -123,9 +116,7 @@ function rehearsalSource(deps: RehearsalCopyDeps, next: NamedRecord, copy: Rehea
 }
 
 /** Returns the next step for a release that cannot start in isolation. A template has no file to edit. */
-function isolationAdvice({ name: app, record: { settings, links } }: NamedRecord): string {
-  if (links?.length)
-    return 'A rehearsal has no links to other apps. If the app needs one to start, deploy without the rehearsal.';
+function isolationAdvice({ name: app, record: { settings } }: NamedRecord): string {
   const template = settings?.source?.kind === 'upload' ? settings.source.template : undefined;
   if (template === undefined)
     return 'To let it reach a host outside the cluster, list the host under `x-covey.rehearsal.allow-hosts`.';

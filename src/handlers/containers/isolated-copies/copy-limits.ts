@@ -1,10 +1,12 @@
-import { statfs } from 'node:fs/promises';
+import { readdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { formatSize } from '../../../lib/bytes.ts';
 import { formatDuration, MINUTE_MS } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { ifExists } from '../../../lib/files.ts';
 import { pollFor } from '../../../lib/retry.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
@@ -24,6 +26,13 @@ const PAUSE_FACTOR = 10;
 export interface CopyLimitDeps extends Pick<ClusterContext, 'node' | 'logger'> {
   store: Pick<VolumeStore, 'root'>;
   engine: Engine;
+}
+
+interface CopyDirectories {
+  /** Has the copy's replicated volumes. */
+  volumesDir: string;
+  /** Has a workspace for each copy of a link's target, named after its project. */
+  linkedDir: string;
 }
 
 /** Errors: `refused` if storing `needed` bytes would leave too little space for the apps. */
@@ -46,12 +55,11 @@ export async function assertSpaceForCopy(
 /**
  * Watches the running copy. Resolves to the error for the first limit that it exceeds, or to
  * undefined when the signal aborts.
- * @param volumesDir the directory with the copy's replicated volumes
  */
 export async function watchCopyLimits(
   deps: CopyLimitDeps,
   source: CopySource,
-  volumesDir: string,
+  directories: CopyDirectories,
   signal: AbortSignal,
 ): Promise<CoveyError | undefined> {
   const startedAt = performance.now();
@@ -60,7 +68,7 @@ export async function watchCopyLimits(
     const checkedAt = performance.now();
     try {
       await assertSpaceForCopy(deps, source, 0);
-      await assertTenantLimits(deps, source, { volumesDir, elapsedMs: checkedAt - startedAt }, signal);
+      await assertTenantLimits(deps, source, { ...directories, elapsedMs: checkedAt - startedAt }, signal);
     } catch (thrown) {
       if (signal.aborted) return undefined;
       const error = asCoveyError(thrown);
@@ -77,7 +85,7 @@ export async function watchCopyLimits(
 async function assertTenantLimits(
   { engine }: CopyLimitDeps,
   { app, term, tenant }: CopySource,
-  { volumesDir, elapsedMs }: { volumesDir: string; elapsedMs: number },
+  { volumesDir, linkedDir, elapsedMs }: CopyDirectories & { elapsedMs: number },
   signal: AbortSignal,
 ): Promise<void> {
   if (!tenant) return;
@@ -90,13 +98,17 @@ async function assertTenantLimits(
     );
   const { disk } = tenant.limits;
   if (disk === undefined) return;
-  const containers = await engine.containers({ project: COPY_PROJECT, signal });
-  const mounted = containers.flatMap(({ mounts }) =>
-    mounts.flatMap(({ volume, source }) => (volume ? [source] : [])),
-  );
-  const used =
-    (await diskUsageOf([volumesDir, ...new Set(mounted)], signal)) +
-    (await engine.writtenBytes(COPY_PROJECT, { signal }));
+  const linked = (await ifExists(readdir(linkedDir))) ?? [];
+  let used = 0;
+  for (const project of [COPY_PROJECT, ...linked]) {
+    const containers = await engine.containers({ project, signal });
+    const mounted = containers.flatMap(({ mounts }) =>
+      mounts.flatMap(({ volume, source }) => (volume ? [source] : [])),
+    );
+    const volumes = project === COPY_PROJECT ? volumesDir : join(linkedDir, project, 'volumes');
+    used += await diskUsageOf([volumes, ...new Set(mounted)], signal);
+    used += await engine.writtenBytes(project, { signal });
+  }
   if (used > disk)
     throw refusal(
       `its ${formatSize(used)} exceed the disk limit of ${tenant.name}`,

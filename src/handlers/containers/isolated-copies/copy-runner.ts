@@ -1,6 +1,5 @@
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { upstreamsOf } from '../../../app/entrances/upstreams.ts';
 import { appModelOf } from '../../../app/model.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import type { Compose } from '../../../docker/compose/compose.ts';
@@ -11,12 +10,13 @@ import { retainedImageRepository } from '../../../docker/images/image-name.ts';
 import { removeRelays } from '../../../docker/offline/relay.ts';
 import { selectDrillSites } from '../../../drill/sites.ts';
 import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts';
-import { isServerError, upstreamKeyOf } from '../../../engine/actions/readiness/baseline.ts';
+import { isServerError } from '../../../engine/actions/readiness/baseline.ts';
 import { type RegainImage, startRelease } from '../../../engine/actions/start-release.ts';
 import type { Action } from '../../../engine/plan.ts';
 import { abortError } from '../../../lib/command.ts';
 import { formatDuration } from '../../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { ifExists } from '../../../lib/files.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import { warningFields } from '../../../lib/warnings.ts';
 import { createWatched } from '../../../lib/watched.ts';
@@ -25,9 +25,13 @@ import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
 import type { NodeSecretFiles, WriteSecret } from '../../secrets/index.ts';
 import type { CopyContents, CopyOptions, CopyResult, CopySource, RunCopy } from './copy.ts';
 import { assertSpaceForCopy, type CopyLimitDeps, watchCopyLimits } from './copy-limits.ts';
+import type { LinkTargets } from './link-targets.ts';
+import { type CopyMember, planCopies } from './linked-apps.ts';
+import { startLinkedCopy } from './linked-copy.ts';
 import {
   baselineForCopy,
   type CopyUpstream,
+  copyUpstreamsOf,
   OBSERVATION_MS,
   observeCopy,
   siteHeadersOf,
@@ -67,31 +71,41 @@ interface CopyRunnerDeps extends PrepareCopyDeps, CopyLimitDeps {
   regainImage: RegainImage;
   health: HealthTimes;
   secrets: Pick<NodeSecretFiles, 'directory' | 'withTempDirectory'>;
+  linkTargets: LinkTargets;
 }
+
+type CheckedCopy = Omit<CopyResult, 'node' | 'took'>;
 
 export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
   const { node, engine, store, secrets, logger } = deps;
   const health = { ...deps.health, timeout: Math.max(MIN_HEALTH_TIMEOUT_MS, deps.health.timeout) };
   // The path is that of earlier versions, so that their leftovers are removed too.
   const workDir = join(store.root, 'backups', 'proof');
+  /** Has a workspace for each copy of a link's target, named after its project. */
+  const linkedDir = join(workDir, 'linked');
   const withLock = createKeyedLock();
   /** The copies that are running or waiting. */
   const active = new Map<AbortController, CopySource>();
   const failures = createWatched(0);
 
-  async function removeCopy(signal: AbortSignal): Promise<void> {
+  async function removeProject(project: string, signal: AbortSignal): Promise<void> {
     const all = await engine.containers({ signal });
-    for (const { id } of all.filter(({ project }) => project === COPY_PROJECT))
+    for (const { id } of all.filter((each) => each.project === project))
       await engine.removeContainer(id, { force: true, signal });
     for (const volume of [
-      ...exclusiveAnonymousVolumes(all, COPY_PROJECT),
-      ...(await engine.volumes({ project: COPY_PROJECT, signal })),
+      ...exclusiveAnonymousVolumes(all, project),
+      ...(await engine.volumes({ project, signal })),
     ])
       await engine.removeVolume(volume, { signal });
-    await removeRelays(engine, COPY_PROJECT, { signal });
-    await engine.removeNetworks(COPY_PROJECT, { signal });
-    for (const name of await engine.imageNames(retainedImageRepository(COPY_PROJECT), { signal }))
+    await removeRelays(engine, project, { signal });
+    await engine.removeNetworks(project, { signal });
+    for (const name of await engine.imageNames(retainedImageRepository(project), { signal }))
       await engine.untagImage(name, { signal });
+  }
+
+  async function removeCopy(signal: AbortSignal): Promise<void> {
+    for (const project of [COPY_PROJECT, ...((await ifExists(readdir(linkedDir))) ?? [])])
+      await removeProject(project, signal);
     if (await isSubvolume(workDir)) await deleteSubvolume(workDir, { signal });
   }
 
@@ -132,7 +146,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     source: CopySource,
     { signal, report }: CopyOptions,
     { memory, put }: { memory: string; put: WriteSecret },
-  ): Promise<Omit<CopyResult, 'node' | 'took'>> {
+  ): Promise<CheckedCopy> {
     await mkdir(dirname(workDir), { recursive: true, mode: 0o700 });
     await createSubvolume(workDir, { signal });
     const contents = await source.load(
@@ -141,15 +155,41 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     );
     report('load', contents.summary);
     report('start', '');
+    const { main, targets } = planCopies(
+      { name: source.app, record: contents.record },
+      deps.linkTargets.find,
+    );
+    // The secret files of each copy must exist until the last one has responded.
+    const check = targets.reduceRight<() => Promise<CheckedCopy>>(
+      (next, member) => () =>
+        secrets.withTempDirectory(member.project, async (memory, put) => {
+          const workspace = { directory: join(linkedDir, member.project), memory, put };
+          const target = deps.linkTargets.sourceOf(member.app, source);
+          await startLinkedCopy(
+            { ...deps, health },
+            { member, source: target, ...workspace },
+            { signal, report },
+          );
+          return await next();
+        }),
+      () => checkLoadedCopy(source, contents, { main, put }, { signal, report }),
+    );
+    const checked = await check();
+    const linked = targets.map(({ app }) => app.name).join(', ');
+    return linked === '' ? checked : { ...checked, found: `${checked.found}; with a copy of ${linked}` };
+  }
+
+  async function checkLoadedCopy(
+    source: CopySource,
+    contents: CopyContents,
+    { main, put }: { main: CopyMember; put: WriteSecret },
+    { signal, report }: CopyOptions,
+  ): Promise<CheckedCopy> {
     const { releaseDir, warnings, lacking, allowedHosts, redact } = await prepareCopy(
       deps,
       source,
       contents,
-      {
-        workDir,
-        put,
-        signal,
-      },
+      { member: main, workDir, put, signal },
     );
     try {
       const onLine = (line: string) => report('start', redact(line));
@@ -164,7 +204,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
         { signal, onLine },
       );
       report('ask', '');
-      const sites = copyUpstreamsOf(contents);
+      const sites = copyUpstreamsOf(contents, COPY_PROJECT);
       const baseline = source.expected && baselineForCopy(source.expected.baseline, sites);
       const containers = await waitUntilUp(
         { engine, health },
@@ -212,8 +252,8 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
     let result: CopyResult;
     try {
       await removeCopy(signal);
-      void watchCopyLimits(deps, source, join(workDir, 'volumes'), signal).then((error) =>
-        running.abort(error),
+      void watchCopyLimits(deps, source, { volumesDir: join(workDir, 'volumes'), linkedDir }, signal).then(
+        (error) => running.abort(error),
       );
       const startedAt = performance.now();
       const checked = await secrets.withTempDirectory(COPY_PROJECT, (memory, put) =>
@@ -276,14 +316,4 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       }
     },
   };
-}
-
-/** Returns the upstreams of the app's sites, with the container names of the copy. */
-function copyUpstreamsOf({ record, stoppedServices = [] }: CopyContents): CopyUpstream[] {
-  const services = new Map(Object.entries(record.ct).map(([service, name]) => [name, service]));
-  return upstreamsOf(record).flatMap((site) => {
-    const service = services.get(site.container);
-    if (service === undefined || stoppedServices.includes(service)) return [];
-    return [{ ...site, service, container: `${COPY_PROJECT}-${service}-1`, original: upstreamKeyOf(site) }];
-  });
 }

@@ -1,6 +1,6 @@
 // Compares a copy that has become ready with the running app, and checks that it stays ready.
 
-import type { Upstream } from '../../../app/entrances/upstreams.ts';
+import { type Upstream, upstreamsOf } from '../../../app/entrances/upstreams.ts';
 import { type AppRecord, siteUrls } from '../../../app/record.ts';
 import { COPY_PROJECT } from '../../../docker/compose/isolated-copy.ts';
 import type { Container, Engine } from '../../../docker/engine.ts';
@@ -18,6 +18,7 @@ import { serviceContainers } from '../../../engine/actions/service-containers.ts
 import { CoveyError } from '../../../lib/errors.ts';
 import { withOutput } from '../../../lib/output-block.ts';
 import { pollUntil } from '../../../lib/retry.ts';
+import type { CopyContents } from './copy.ts';
 
 /** Long enough for a first background job or a lazy connection, which a deploy does not wait for. */
 export const OBSERVATION_MS = 20_000;
@@ -28,6 +29,19 @@ const MAX_FAILED_ROUNDS = 5;
 
 /** An upstream of the copy. `original` is its key in the app's baseline. */
 export type CopyUpstream = Upstream & { service: string; original: string };
+
+/** Returns the upstreams of the app's sites, with the container names of the copy. */
+export function copyUpstreamsOf(
+  { record, stoppedServices = [] }: CopyContents,
+  project: string,
+): CopyUpstream[] {
+  const services = new Map(Object.entries(record.ct).map(([service, name]) => [name, service]));
+  return upstreamsOf(record).flatMap((site) => {
+    const service = services.get(site.container);
+    if (service === undefined || stoppedServices.includes(service)) return [];
+    return [{ ...site, service, container: `${project}-${service}-1`, original: upstreamKeyOf(site) }];
+  });
+}
 
 /** Returns the headers that the proxies send to an app. Many apps reject or redirect requests without them. */
 export function siteHeadersOf(record: AppRecord): Record<string, string> {

@@ -8,7 +8,7 @@ import { deployDirectory } from '../../../app/record.ts';
 import type { VariableSet } from '../../../app/settings/variables.ts';
 import { referencedHostPaths } from '../../../app/tenant/policy.ts';
 import { findEscapingPaths } from '../../../docker/compose/checkout.ts';
-import { COPY_PROJECT, createIsolatedCopy } from '../../../docker/compose/isolated-copy.ts';
+import { createIsolatedCopy } from '../../../docker/compose/isolated-copy.ts';
 import { serializeModel, unescapeDollars } from '../../../docker/compose/model.ts';
 import { PINNED_FILE } from '../../../docker/compose/pinned.ts';
 import {
@@ -37,6 +37,7 @@ import {
   type WriteSecret,
 } from '../../secrets/index.ts';
 import type { CopyContents, CopySource } from './copy.ts';
+import type { CopyMember } from './linked-apps.ts';
 
 export interface PrepareCopyDeps {
   deployRoot: string;
@@ -60,10 +61,16 @@ export async function prepareCopy(
   { deployRoot, engine, secrets }: PrepareCopyDeps,
   source: CopySource,
   contents: CopyContents,
-  { workDir, put, signal }: { workDir: string; put: WriteSecret; signal: AbortSignal },
+  {
+    member,
+    workDir,
+    put,
+    signal,
+  }: { member: CopyMember; workDir: string; put: WriteSecret; signal: AbortSignal },
 ): Promise<PreparedCopy> {
   const { app, origin, hints } = source;
   const { name, record } = contents;
+  const { project } = member;
   const originalDir = deployDirectory(deployRoot, name, record);
   const releaseDir = join(workDir, 'release', basename(originalDir));
   const pinned = await readPinnedModel(releaseDir);
@@ -103,6 +110,8 @@ export async function prepareCopy(
   const copy = createIsolatedCopy(model, locations, {
     stoppedServices: contents.stoppedServices,
     allowsHosts,
+    project,
+    links: member,
   });
   // A missing image is fetched from another node when the copy starts.
   for (const [copyImage, savedImage] of copy.images) {
@@ -118,9 +127,9 @@ export async function prepareCopy(
         hint: hints.secret(file.name),
       });
   }
-  const directories = { release: releaseDir, secrets: secrets.directory };
+  const directories = { project, release: releaseDir, secrets: secrets.directory };
   if (revealed) await writeCopyWithValues(copy.config, revealed.files, directories, put);
-  else await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
+  else await writePinnedModel(releaseDir, project, copy.config);
   return {
     releaseDir,
     allowedHosts: allowsHosts ? allowedHostEntriesOf(model) : [],
@@ -132,9 +141,9 @@ export async function prepareCopy(
     lacking: [
       ...copy.omitted.map((key) => `\`${key}\``),
       ...copy.missing.map((path) => `the host path ${path}`),
-      ...new Set(record.links?.map((link) => `the link to ${link.app}`)),
+      ...new Set(member.missingTargets.map((target) => `the link to ${target}`)),
     ],
-    redact: createValueRedactor(variables?.variables ?? [], [app, COPY_PROJECT, ...Object.keys(record.ct)]),
+    redact: createValueRedactor(variables?.variables ?? [], [app, project, ...Object.keys(record.ct)]),
   };
 }
 
@@ -166,10 +175,10 @@ async function readCopyVariables(
 async function writeCopyWithValues(
   model: ProjectModel,
   files: RevealedRelease['files'],
-  directories: { release: string; secrets: string },
+  directories: { project: string; release: string; secrets: string },
   put: WriteSecret,
 ): Promise<void> {
-  const directory = valueDirectoryOf(directories.secrets, COPY_PROJECT);
+  const directory = valueDirectoryOf(directories.secrets, directories.project);
   const modelFile = { path: PINNED_FILE, content: serializeModel(model), uid: 0, gid: 0, mode: 0o600 };
   for (const { path, content, ...ownership } of [...files, modelFile]) {
     const name = basename(path);
@@ -178,5 +187,5 @@ async function writeCopyWithValues(
   await removeReleaseSettings(directories.release);
   await rm(join(directories.release, PINNED_FILE));
   await symlink(join(directory, PINNED_FILE), join(directories.release, PINNED_FILE));
-  await writeCoveyEnvLines(directories.release, COPY_PROJECT);
+  await writeCoveyEnvLines(directories.release, directories.project);
 }

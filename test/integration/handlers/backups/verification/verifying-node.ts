@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
+import { expect } from 'vitest';
 import { COPY_PROJECT } from '../../../../../src/docker/compose/isolated-copy.ts';
 import { readPinnedModel } from '../../../../../src/docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../../../src/docker/engine.ts';
@@ -123,6 +124,7 @@ export async function verifyingNode(
       typeof createCopyRunner
     >[0]['compose'],
     regainImage: async () => false,
+    linkTargets: { find: () => undefined, sourceOf: () => expect.unreachable() },
     health: { timeout: 10_000, steady: 0 },
   });
   const edge = { address: '127.0.0.1', http: live.port, https: live.port };
