@@ -1,6 +1,6 @@
 // Measures how a deploy, a restart and a move affect the clients of a web service with PostgreSQL,
 // compared with plain Compose on the same node. Runs in the lab and has the same requirements.
-// Usage: `npm run bench:deploy -- [--rate N] [--rounds N] [--chart FILE.svg] [--parts compose,up,…]`
+// Usage: `npm run bench:deploy -- [--rate N] [--rounds N] [--mounted-files N] [--chart FILE.svg] [--parts compose,up,…]`
 // docs/design/benchmarks.md explains the tables that it prints.
 import { writeFile } from 'node:fs/promises';
 import { parseArgs } from 'node:util';
@@ -46,11 +46,13 @@ const { values } = parseArgs({
     rate: { type: 'string', default: '20' },
     rounds: { type: 'string', default: '7' },
     parts: { type: 'string', default: SCENARIO_NAMES.join(',') },
+    'mounted-files': { type: 'string', default: '0' },
     chart: { type: 'string' },
   },
 });
 const count = z.coerce.number().int().positive();
 const { rate, rounds } = z.object({ rate: count, rounds: count }).parse(values);
+const mountedFiles = z.coerce.number().int().nonnegative().parse(values['mounted-files']);
 const parts = z.array(z.enum(SCENARIO_NAMES)).parse(values.parts.split(','));
 if (values.chart && !parts.includes('move')) throw new Error('`--chart` needs the part `move`.');
 
@@ -59,7 +61,7 @@ const cleanup = createCleanup();
 const signal = stopSignal();
 try {
   await lab.up(NODES.length, { log: print, signal });
-  const scenarios = await createScenarios({ cleanup, signal });
+  const scenarios = await createScenarios({ cleanup, signal, mountedFiles });
   const results = new Map<ScenarioName, DeployRun[]>(parts.map((name) => [name, []]));
   for (let round = 1; round <= rounds; round++) {
     for (const name of parts) {

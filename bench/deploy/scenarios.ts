@@ -1,10 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../lab/run.ts';
-import { type BenchContext, NODES } from '../cutover/app.ts';
+import { NODES } from '../cutover/app.ts';
 import type { StepTimes } from '../cutover/commands.ts';
 import type { Scenario } from '../cutover/measure.ts';
-import { provideDatabaseImage, type Shop, startComposeShop, startCoveyShop } from './shop.ts';
+import {
+  provideDatabaseImage,
+  type Shop,
+  type ShopContext,
+  startComposeShop,
+  startCoveyShop,
+} from './shop.ts';
 
 /** The order within a round. Each comparison is between neighbors, or nearly so. */
 export const SCENARIO_NAMES = [
@@ -33,12 +39,15 @@ until docker exec bench-compose-db-1 pg_isready -h 127.0.0.1; do :; done
 docker start bench-compose-web-1`;
 
 /** Starts the three copies of the project, and returns the scenarios that use them. */
-export async function createScenarios(context: BenchContext): Promise<Record<ScenarioName, DeployScenario>> {
+export async function createScenarios(context: ShopContext): Promise<Record<ScenarioName, DeployScenario>> {
   const { signal } = context;
   await provideDatabaseImage();
   const plain = await startComposeShop(context);
   const shop = await startCoveyShop('benchshop', [], context);
-  const sideBySide = await startCoveyShop('benchfirst', ['--start-first', 'web'], context);
+  const sideBySide = await startCoveyShop('benchfirst', ['--start-first', 'web'], {
+    ...context,
+    mountedFiles: 0,
+  });
   const [master, slave] = NODES;
   let isMoved = false;
   const moveTo = async (node: string) => {

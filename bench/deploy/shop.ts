@@ -52,8 +52,17 @@ const versionAt = (site: Omit<SiteRequest, 'path'>): Promise<string | undefined>
     () => undefined, // The site is down for the moment.
   );
 
+/** `mountedFiles` is the number of source files to add. If there are any, the web service mounts its project. */
+export type ShopContext = BenchContext & { mountedFiles: number };
+
+/** A shell script that adds `$1` files to the project in the working directory, and mounts it. */
+const MOUNT_PROJECT = String.raw`[ "$1" != 0 ] || exit 0
+perl -e 'mkdir "lib"; for (1..$ARGV[0]) { my $dir = "lib/m" . int($_ / 30); mkdir $dir; open my $file, ">", "$dir/$_.pm" or die; print $file "# module $_\n" x 100 }' "$1"
+echo lib >.dockerignore
+echo 'services: {web: {volumes: [".:/srv"]}}' >compose.override.yaml`;
+
 /** Starts the project with plain Compose on the first node. Clients use its published port. */
-export async function startComposeShop({ cleanup, signal }: BenchContext): Promise<ComposeShop> {
+export async function startComposeShop({ cleanup, signal, mountedFiles }: ShopContext): Promise<ComposeShop> {
   const [node] = NODES;
   const directory = '/root/bench-compose';
   const run = async (script: string, ...args: string[]) => {
@@ -62,6 +71,7 @@ export async function startComposeShop({ cleanup, signal }: BenchContext): Promi
   const write = (file: string, text: string) => run('printf %s "$2" > "$1"', file, text);
   for (const file of ['Dockerfile', 'compose.yaml', 'web.pl'])
     await write(file, await readFile(join(SOURCE, file), 'utf8'));
+  await run(MOUNT_PROJECT, `${mountedFiles}`);
   cleanup.add(() => run(`docker compose down --volumes --rmi local; rm -r ${directory}`));
   await run('docker compose up --detach --build');
   await waitForCommand(node, ['curl', '-sf', `http://127.0.0.1:${PUBLISHED_PORT}/`], signal);
@@ -79,7 +89,7 @@ export async function startComposeShop({ cleanup, signal }: BenchContext): Promi
 export async function startCoveyShop(
   name: string,
   flags: string[],
-  context: BenchContext,
+  context: ShopContext,
 ): Promise<CoveyShop> {
   const { cleanup, signal } = context;
   const [master, slave, third] = NODES;
@@ -87,6 +97,7 @@ export async function startCoveyShop(
   cleanup.add(() => rm(home, { recursive: true }));
   const directory = join(home, name);
   await cp(SOURCE, directory, { recursive: true });
+  await execa('sh', ['-ec', MOUNT_PROJECT, 'sh', `${context.mountedFiles}`], { cwd: directory });
   const env = await cliEnvironment(home, third);
   const covey: CoveyShop['covey'] = async (args, { mustFail } = { mustFail: false }) => {
     const options = { cwd: directory, env, extendEnv: false, reject: false, cancelSignal: signal };

@@ -1,8 +1,10 @@
 // A volume with code records which release's files it has. Its snapshots thus describe themselves, and can be
 // brought to any other release.
+import { hash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { z } from 'zod';
+import { createBriefCache } from '../../lib/brief-cache.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { ByteString } from '../../lib/file-copy/entries.ts';
 import { readIfExists, writeIfChanged } from '../../lib/files.ts';
@@ -35,26 +37,37 @@ export interface CodeState extends CodeListing {
   unfinished?: { id: string; paths: ReadonlyMap<ByteString, readonly string[]> } | undefined;
 }
 
-async function readStored<Stored>(file: string, schema: z.ZodType<Stored>): Promise<Stored | undefined> {
-  const text = await readIfExists(file);
-  const stored = text === undefined ? undefined : readJson(text, schema);
-  if (text === undefined || stored !== undefined) return stored;
+function parseStored<Stored>(file: string, text: string, schema: z.ZodType<Stored>): Stored {
+  const stored = readJson(text, schema);
+  if (stored !== undefined) return stored;
   throw new CoveyError('invalid', `${file} is damaged.`, {
     hint: "Restore a snapshot of the volume. Or remove the file, so that the next deploy treats every file that differs from the release as the app's.",
   });
 }
 
-/** Errors: `invalid` if the volume's record is damaged. */
-export async function readCodeState(volumeDir: string): Promise<CodeState> {
-  const index = await readStored(posix.join(volumeDir, INDEX_FILE), indexSchema);
-  const unfinished = await readStored(posix.join(volumeDir, UNFINISHED_FILE), unfinishedSchema);
-  const entries = index?.entries.map(
+/** The parsed indexes by the hash of their text. A deploy reads the same one in several steps. */
+const indexes = createBriefCache<CodeListing>(4, 5 * 60_000);
+
+async function readIndex(file: string): Promise<CodeListing> {
+  const text = await readIfExists(file);
+  if (text === undefined) return EMPTY_LISTING;
+  const key = hash('sha256', text);
+  const cached = indexes.get(key);
+  if (cached) return cached;
+  const index = parseStored(file, text, indexSchema);
+  const entries = index.entries.map(
     ([path, id, access, convertedId]) => [path, { id, access, convertedId }] as const,
   );
-  return {
-    ...(index ? { ...index, entries: new Map(entries) } : EMPTY_LISTING),
-    unfinished: unfinished && { id: unfinished.id, paths: new Map(unfinished.paths) },
-  };
+  return indexes.set(key, { ...index, entries: new Map(entries) });
+}
+
+/** Errors: `invalid` if the volume's record is damaged. */
+export async function readCodeState(volumeDir: string): Promise<CodeState> {
+  const index = await readIndex(posix.join(volumeDir, INDEX_FILE));
+  const file = posix.join(volumeDir, UNFINISHED_FILE);
+  const text = await readIfExists(file);
+  const unfinished = text === undefined ? undefined : parseStored(file, text, unfinishedSchema);
+  return { ...index, unfinished: unfinished && { id: unfinished.id, paths: new Map(unfinished.paths) } };
 }
 
 export async function recordUnfinishedUpdate(
@@ -73,5 +86,6 @@ export async function recordListing(volumeDir: string, listing: CodeListing): Pr
   );
   const text = JSON.stringify({ id, data, disposable, entries });
   await writeIfChanged(posix.join(volumeDir, INDEX_FILE), text, { sync: true });
+  indexes.set(hash('sha256', text), { id, data, disposable, entries: listing.entries });
   await rm(posix.join(volumeDir, UNFINISHED_FILE), { force: true });
 }

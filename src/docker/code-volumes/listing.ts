@@ -1,6 +1,6 @@
 // The files that a release has at the root of a volume with code. All paths are relative to that root.
 import { hash } from 'node:crypto';
-import { realpath } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { mapModelStrings, unescapeText } from '../../app/definition/model-text.ts';
 import { databaseOfCompanion } from '../../app/settings/data/file-volumes.ts';
@@ -13,6 +13,7 @@ import {
   uploadManifestSchema,
 } from '../../app/settings/upload-manifest.ts';
 import { listCheckoutFiles } from '../../git/committed-files.ts';
+import { createBriefCache } from '../../lib/brief-cache.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { type ByteString, isPathWithin, toByteString } from '../../lib/file-copy/entries.ts';
 import { ifExists, readIfExists } from '../../lib/files.ts';
@@ -20,7 +21,7 @@ import { PINNED_FILE } from '../compose/pinned.ts';
 import { readPinnedModel, VALUES_LINK } from '../compose/release-files.ts';
 
 /** A file, a symbolic link or a directory. */
-export interface CodeEntry {
+interface CodeEntry {
   /** The ID of its blob in git. It is empty for a directory. */
   id: string;
   /** Changes with its mode and its owner. */
@@ -57,6 +58,9 @@ export const isInAny = (paths: readonly ByteString[], path: ByteString): boolean
 export const parentOf = (path: ByteString): ByteString | undefined =>
   path === '' ? undefined : path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
+/** A deploy lists its release while it plans, so the steps that run while requests are held need not. */
+const listings = createBriefCache<ReleaseListing>(4, 5 * 60_000);
+
 const COVEY_FILES: readonly string[] = [PINNED_FILE, VALUES_LINK, UPLOAD_MANIFEST_FILE];
 
 /**
@@ -78,9 +82,15 @@ export async function readReleaseListing(
     .flatMap(({ path }) => inside(path));
   const disposable = disposablePaths.flatMap(inside).filter((path) => !data.includes(path));
   const source = await resolveSource(releaseDir, declared);
+  // A release directory never gets another commit, but a failed deploy may be repeated under the same name.
+  const { ino, mtimeMs } = await stat(posix.join(releaseDir, '.git/HEAD'));
+  const manifest = await readIfExists(posix.join(releaseDir, RELEASE_MANIFEST_FILE));
+  const key = hash('sha256', JSON.stringify([releaseDir, ino, mtimeMs, manifest, source, data, disposable]));
+  const cached = listings.get(key);
+  if (cached) return cached;
   const entries = new Map<ByteString, CodeEntry>();
   const sizes = new Map<ByteString, number>();
-  for (const [inRelease, { size, ...entry }] of await readSourceEntries(releaseDir, signal)) {
+  for (const [inRelease, { size, ...entry }] of await readSourceEntries(releaseDir, manifest, signal)) {
     if (!isPathWithin(source, inRelease)) continue;
     const path = inRelease.slice(source.length).replace(/^\//, '');
     if (isInAny(data, path)) continue;
@@ -88,7 +98,7 @@ export async function readReleaseListing(
     sizes.set(path, size);
   }
   const id = hash('sha256', JSON.stringify([[...entries], data, disposable])).slice(0, 12);
-  return { id, entries, data, disposable, releaseDir, source, sizes };
+  return listings.set(key, { id, entries, data, disposable, releaseDir, source, sizes });
 }
 
 async function resolveSource(releaseDir: string, source: string): Promise<ByteString> {
@@ -103,7 +113,11 @@ async function resolveSource(releaseDir: string, source: string): Promise<ByteSt
 type SourceEntries = Map<ByteString, CodeEntry & { size: number }>;
 
 /** Returns every path of a release, with the directories. */
-async function readSourceEntries(releaseDir: string, signal: AbortSignal): Promise<SourceEntries> {
+async function readSourceEntries(
+  releaseDir: string,
+  manifestText: string | undefined,
+  signal: AbortSignal,
+): Promise<SourceEntries> {
   const entries: SourceEntries = new Map();
   const addDirectory = (path: ByteString | undefined): void => {
     if (path === undefined || entries.has(path)) return;
@@ -116,9 +130,8 @@ async function readSourceEntries(releaseDir: string, signal: AbortSignal): Promi
     addDirectory(parentOf(path));
     entries.set(path, { id, access: mode, size });
   }
-  const text = await readIfExists(posix.join(releaseDir, RELEASE_MANIFEST_FILE));
-  if (text === undefined) return entries;
-  const manifest = uploadManifestSchema.parse(JSON.parse(text));
+  if (manifestText === undefined) return entries;
+  const manifest = uploadManifestSchema.parse(JSON.parse(manifestText));
   const root = manifest.root ? [{ ...manifest.root, path: '', kind: 'directory', bytes: undefined }] : [];
   for (const { path: name, bytes, kind, mode, uid, gid } of [...root, ...manifest.entries]) {
     const path = toByteString(bytes === undefined ? name : Buffer.from(bytes, 'base64')).replace(/\/$/, '');

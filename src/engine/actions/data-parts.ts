@@ -3,7 +3,7 @@ import { chmod, chown, lstat, mkdir, readdir, rename, rm } from 'node:fs/promise
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { JOURNAL_SUFFIXES } from '../../app/settings/data/file-volumes.ts';
-import { isDataPart } from '../../app/settings/data/whole-mounts.ts';
+import { EMPTY_SEED, isDataPart } from '../../app/settings/data/whole-mounts.ts';
 import { summaryPathsOf } from '../../app/settings/summary.ts';
 import { readReleaseListing } from '../../docker/code-volumes/listing.ts';
 import { updateCodeVolume } from '../../docker/code-volumes/update.ts';
@@ -52,9 +52,6 @@ export async function seedDataParts(
     await moveIntoPlace(staging, target, file !== undefined);
   }
 }
-
-/** No source has this directory. Like any missing seed, it yields an empty one that the service's user owns. */
-export const EMPTY_SEED = '.git/covey-empty';
 
 const createParent = async (volumeDir: string, part: string): Promise<boolean> =>
   !part.includes('/') || (await createDirectoryInside(volumeDir, posix.dirname(part)));

@@ -10,14 +10,12 @@ import {
   parseServiceMount,
   subpathOf,
 } from '../../app/settings/data/mount-paths.ts';
-import { codeVolumesOf, partOf, volumeKeyOf } from '../../app/settings/data/whole-mounts.ts';
+import { codeVolumesOf, EMPTY_SEED, partOf, volumeKeyOf } from '../../app/settings/data/whole-mounts.ts';
 import type { SummaryPath } from '../../app/settings/summary.ts';
 import { retainedImageName } from '../../docker/images/image-name.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { isPathWithin } from '../../lib/file-copy/entries.ts';
 import { CODE_PART } from '../../lib/volume-parts.ts';
 import type { CopyAction } from '../actions/copy-mounts.ts';
-import { EMPTY_SEED } from '../actions/data-parts.ts';
 import type { FilledVolume } from '../actions/filled-volumes.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder } from '../plan.ts';
@@ -170,7 +168,7 @@ function directorySources(
       if (!isCode && mount.source !== generatedName(input, directory)) return [];
       const inVolume = isCode ? partOf(path, code) : subpath;
       // A data file is read through the container.
-      return file && !isPathWithin(mount.part ?? '', inVolume)
+      return file && mount.part && mount.part !== inVolume && subpathOf(mount.part, inVolume) === undefined
         ? []
         : [{ mount, subpath: inVolume, depth: index }];
     });

@@ -58,7 +58,7 @@ const isDatabase = ({ path, format }: SourceFile): boolean =>
   (format !== undefined || isDatabaseName(posix.basename(path))) && !COPY_OF_FILE.test(posix.basename(path));
 
 /** Returns the directories that contain a relative path, the outermost first. */
-export function ancestorsOf(path: string): string[] {
+function ancestorsOf(path: string): string[] {
   const names = path.split('/');
   return names.slice(1).map((_, index) => names.slice(0, index + 1).join('/'));
 }

@@ -96,3 +96,6 @@ export function findCodePart(project: string, path: string, volumes: readonly st
     if (root === posix.dirname(root)) return undefined;
   }
 }
+
+/** No source has this directory. Like any missing seed, it yields an empty one that the service's user owns. */
+export const EMPTY_SEED = '.git/covey-empty';
