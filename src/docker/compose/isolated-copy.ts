@@ -18,6 +18,7 @@ import {
 } from '../offline/model.ts';
 import { COPY_SUBNET } from '../offline/subnets.ts';
 import { isolatedServiceRule } from '../preview/service-rules.ts';
+import { isScoped } from '../scoped-names.ts';
 import { IMAGE_LABEL, LOWEST_PRIORITY } from './pinned.ts';
 import { requiredSecretFiles } from './release-secrets.ts';
 import type { SecretFile } from './secret-files.ts';
@@ -128,7 +129,9 @@ export function createIsolatedCopy(
   const warnings: Problem[] = [];
   const entries = Object.entries(services).map(([name, declared]) => {
     const context = { use: 'copy' as const, path: `services.${name}`, warnings, refusals: [] };
-    const isolated = rule(declared, context) as ProjectService;
+    // covey's own links only keep the names of apps apart, which the copy's network does too.
+    const externalLinks = declared.external_links?.filter((link) => !isScoped(paths.project, link));
+    const isolated = rule({ ...declared, external_links: externalLinks }, context) as ProjectService;
     isolated.volumes &&= isolated.volumes.map(mountPart);
     if (stoppedServices.includes(name)) isolated.scale = 0;
     // The app may connect to these container names. They become aliases, because the live app's

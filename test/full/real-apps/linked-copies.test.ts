@@ -91,7 +91,9 @@ it('verifies a backup on the master of the database', async () => {
   expect(stored.exitCode, stored.stderr).toBe(0);
   await must('node2', 'covey', 'backup', 'create', 'reader', '--wait');
   const before = await sql('SELECT name FROM marks');
-  expect(await must('node2', 'covey', 'backup', 'verify', 'reader')).toMatch(/with\s+a\s+copy\s+of\s+pg/);
+  const output = await must('node2', 'covey', 'backup', 'verify', 'reader');
+  expect(output).toContain('Sign In - Miniflux');
+  expect(output).not.toContain('warning');
   expect(await sql('SELECT name FROM marks')).toBe(before);
   await expectNoRemains();
 });

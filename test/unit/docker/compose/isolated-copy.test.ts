@@ -3,6 +3,7 @@ import { type CopyPaths, createIsolatedCopy } from '../../../../src/docker/compo
 import { toPreviewModel } from '../../../../src/docker/compose/preview.ts';
 import { withSecretFiles } from '../../../../src/docker/compose/secret-files.ts';
 import { PREVIEW_NOTES } from '../../../../src/docker/preview/model.ts';
+import { withScopedNames } from '../../../../src/docker/scoped-names.ts';
 
 const ID = 'a'.repeat(64);
 const paths: CopyPaths = {
@@ -217,4 +218,11 @@ describe('a kept rehearsal', () => {
   it('gets an empty file for a config on the node', () => {
     expect(kept({}, { configs: { a: { file: '/root/a' } } }).configs).toEqual({ a: { file: '/dev/null' } });
   });
+});
+
+it("reports the user's external links as omitted, and not those that covey has added", () => {
+  const services = withScopedNames({ web: { networks: { default: null } } }, 'shopmaster', []);
+  expect(services.web.external_links).toHaveLength(1);
+  expect(copied(services.web).omitted).toEqual([]);
+  expect(copied({ external_links: ['mail'] }).omitted).toEqual(['services.web.external_links']);
 });
