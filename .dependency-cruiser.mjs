@@ -205,7 +205,11 @@ const forbidden = [
       path: '^src/render/(caddyfile/(app|describe|lexer|parser)|haproxy/(binds|definition|describe))[.]ts$',
     },
   },
-  { name: 'no-orphans', from: { orphan: true, path: '^(src|lab|bench|docs)/' }, to: {} },
+  {
+    name: 'no-orphans',
+    from: { orphan: true, path: '^(src|lab|bench|docs)/', pathNot: '^src/generated/' },
+    to: {},
+  },
   {
     name: 'pure-stays-pure',
     comment: 'Let the caller pass in the value, or a function that fetches it.',

@@ -10,8 +10,11 @@ import type { SnapshotName } from './snapshot-name.ts';
  */
 const REPLICATION_STAMP_UNIT = 10_000;
 
-/** The date of a set that a user has requested has this remainder. No purge deletes such a set. */
-const MANUAL_STAMP_REMAINDER = 5_000;
+/**
+ * The date of a set that a user has requested has this remainder. No purge deletes such a set. It is not
+ * a whole millisecond, because other programs may write dates with only that precision.
+ */
+const MANUAL_STAMP_REMAINDER = 5_555;
 
 /**
  * A set is ignored if every volume has a snapshot that is this many microseconds later. The app
@@ -28,7 +31,7 @@ export const isManualSnapshot = ({ kind, at }: SnapshotName): boolean =>
 /** Returns the first date from `earliest` on that is valid for a set. Dates are in microseconds. */
 export function setStampFrom(earliest: number, isForReplication: boolean, isManual = false): number {
   if (!isForReplication && !isManual)
-    return earliest % MANUAL_STAMP_REMAINDER === 0 ? earliest + 1 : earliest;
+    return [0, MANUAL_STAMP_REMAINDER].includes(earliest % REPLICATION_STAMP_UNIT) ? earliest + 1 : earliest;
   const remainder = isManual ? MANUAL_STAMP_REMAINDER : 0;
   return Math.ceil((earliest - remainder) / REPLICATION_STAMP_UNIT) * REPLICATION_STAMP_UNIT + remainder;
 }

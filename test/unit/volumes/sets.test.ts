@@ -114,7 +114,7 @@ it('retains a manual set for ever, and marks no other set as manual', () => {
     ...assertSnapshotName(formatSnapshotName('db', at)),
     subvolume: { readonly: true },
   });
-  for (const offset of [0, 1, 4_999, 5_000, 5_001]) {
+  for (const offset of [0, 1, 5_554, 5_555, 5_556]) {
     const stamps = [
       [false, true],
       [false, false],
@@ -126,7 +126,7 @@ it('retains a manual set for ever, and marks no other set as manual', () => {
       [true, false],
     ]);
   }
-  const snapshots = [1e15 + 7, 1e15 + 1e6 + 5_000, 2e15].map(nameAt);
+  const snapshots = [1e15 + 7, 1e15 + 1e6 + 5_555, 2e15].map(nameAt);
   const options = { ages: [3_600_000, 86_400_000], now: 2e12, isProtected: () => false };
   expect(selectExpiredSnapshots(snapshots, 'db', options)).toEqual([snapshots[0]?.name]);
 });

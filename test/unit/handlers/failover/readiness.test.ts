@@ -128,7 +128,11 @@ describe('the status', () => {
     ],
     [
       'the replica of a stopped app is from before its stop',
-      { records: { a: record({ settings: {}, stopped: { by: 'alice', at: now - 30_000 } }) } },
+      {
+        records: {
+          a: record({ settings: { whole_mounts: true }, stopped: { by: 'alice', at: now - 30_000 } }),
+        },
+      },
       'a would not fail over automatically from node1 to node2: the app is stopped, and its replica is from before the stop',
     ],
     [
