@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { waitForPeer } from '../../e2e/peer-settings.ts';
-import { eventually, must, record, runOn } from '../../e2e/support.ts';
+import { eventually, must, runOn } from '../../e2e/support.ts';
 import { createLaptop, type Laptop, removeApp } from '../../e2e/up/laptop.ts';
 import { seededRandom } from '../../support/gossip-simulation.ts';
 
@@ -181,15 +181,18 @@ it('has the same files after a power cut and the failover', async () => {
     1_000,
   );
   await lab.kill('node1');
-  await eventually(
-    () => record(APP),
-    (each) => each?.master === 'node2',
-    120_000,
-    1_000,
-  );
-  await expectSameFiles();
-  await lab.start('node1');
-  await waitForPeer('node1');
+  try {
+    await eventually(
+      () => runOn('node2', ['consul', 'kv', 'get', `app/${APP}`]),
+      ({ exitCode, stdout }) => exitCode === 0 && JSON.parse(stdout).master === 'node2',
+      120_000,
+      1_000,
+    );
+    await expectSameFiles();
+  } finally {
+    await lab.start('node1');
+    await waitForPeer('node1');
+  }
 });
 
 it('has the same files after it is destroyed and restored from a backup', async () => {

@@ -64,7 +64,7 @@ test.each(cases)(
     const ui = await openPage(`#/app/${app}/${tab}`);
     ui.responses.Plan = () => ({ plan: { steps: [], ...warningFields([warning]) } });
     await open(ui);
-    await ui.shows(`covey volume add ${app} ./app.sqlite`);
+    await ui.shows('--data ./app.sqlite');
     expect(await ui.page.$('dialog [type=submit]:enabled')).toBeNull();
     await ui.byRole('checkbox', CONSENT).click();
     await ui.page.locator('dialog [type=submit]').click();
