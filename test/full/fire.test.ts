@@ -18,6 +18,13 @@ import {
 } from '../e2e/support.ts';
 import { copyExampleWithCaddyfile } from '../support/caddyfile-examples.ts';
 import { type S3, startS3 } from '../support/s3.ts';
+import {
+  CONFIGURED_APPS,
+  deployConfiguredApps,
+  expectConfiguredAppsWork,
+  readSettings,
+  removeConfiguredApps,
+} from './configured-apps.ts';
 
 // Disaster recovery: all machines are lost with their disks and Consul's data, and only the backup
 // store remains.
@@ -29,6 +36,7 @@ const log = (line: string) => void process.stderr.write(`lab: ${line}\n`);
 const stack = new AsyncDisposableStack();
 let app: PublishedApp;
 let s3: S3;
+let settings: unknown;
 
 beforeAll(async () => {
   const outside = await mkdtemp(join(tmpdir(), 'covey-fire-'));
@@ -44,6 +52,7 @@ beforeAll(async () => {
   const clean = async () => {
     await destroy(app.http);
     await dropSnapshots(app);
+    await removeConfiguredApps();
     for (const key of ['covey/backup', 'covey/users/fire-'])
       await must('node1', 'consul', 'kv', 'delete', '-recurse', key);
   };
@@ -53,7 +62,8 @@ beforeAll(async () => {
   stack.defer(async () => void (await lab.up(NODES.length, { log })));
   await deploy('node3', app.http, '--master', 'node1', '--replica', 'node2');
   await must('node2', 'covey', 'user', 'add', 'fire-anna', '--role', 'viewer');
-});
+  await deployConfiguredApps();
+}, 600_000);
 afterAll(() => stack.disposeAsync());
 
 /** Sets the S3 store on node2, after every peer has been made to trust its certificate. */
@@ -93,6 +103,8 @@ function startWriter() {
 
 it('three new machines restore everything from the backup store, and no backed-up row is missing', async () => {
   await setBackupStore();
+  settings = await readSettings();
+  for (const each of CONFIGURED_APPS) await must('node2', 'covey', 'backup', 'create', each, '--wait');
   const writer = startWriter();
   try {
     await expect.poll(() => writer.signed.length, WAIT).toBeGreaterThan(20);
@@ -114,7 +126,7 @@ it('three new machines restore everything from the backup store, and no backed-u
   const restoreOutput = await must('node2', 'covey', 'backup', 'restore', '--all', '--yes');
   const at = Number(backups.at(-1).at);
   expect(restoreOutput).toContain(new Date(at).toISOString().slice(0, 19));
-  expect(restoreOutput).toContain('Restored 1 of 1 apps.');
+  expect(restoreOutput).toContain('Restored 3 of 3 apps.');
   const { body } = await requestVia('node1', { host: HOST, path: '/notes' });
   log(`restored ${Math.round(performance.now() - startedAt)} ms after the new machines were ready`);
 
@@ -123,3 +135,10 @@ it('three new machines restore everything from the backup store, and no backed-u
   expect(before.length).toBeGreaterThan(20);
   expect(before.filter(({ text }) => !rows.has(text))).toEqual([]);
 });
+
+it('restores every setting of the apps', async () => {
+  expect(settings).toMatchObject({ shop: { testIntervalMs: '604800000' } });
+  expect(await readSettings()).toEqual(settings);
+});
+
+it('restores apps that work with their link, variables, secret, files and sign-in', expectConfiguredAppsWork);

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
 import { parseToken, parseUser } from '../../access/people.ts';
 import { type Follow, formatFollow, parseFollow } from '../../app/follow.ts';
 import { currentNameOf, formerNamesEntries } from '../../app/former-names.ts';
@@ -9,6 +10,7 @@ import {
   BACKUP_STORE_KEY,
   BASE_DOMAIN_KEY,
   CLUSTER_APP_NAME,
+  FAILOVER_TEST_PREFIX,
   FOLLOW_PREFIX,
   FORMER_NAMES_PREFIX,
   FORMER_OWNER_PREFIX,
@@ -21,7 +23,9 @@ import {
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
+import { formatDuration } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError, unlessInvalid } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { backupsUntil } from './backup.ts';
 import { recordBackupOutcome } from './backup-state.ts';
@@ -30,7 +34,7 @@ import type { ClusterBackup, ClusterData } from './contents/cluster-data.ts';
 import { type BackupStoreSettings, parseBackupStoreSettings } from './store/store.ts';
 import { formerNamesIn, loadRenames } from './stored-backups.ts';
 
-const PER_APP_PREFIXES = [APP_PREFIX, FOLLOW_PREFIX, MAINTENANCE_PREFIX];
+const PER_APP_PREFIXES = [APP_PREFIX, FOLLOW_PREFIX, MAINTENANCE_PREFIX, FAILOVER_TEST_PREFIX];
 
 type ClusterDeps = Pick<BackupDeps, 'backups' | 'kv' | 'vault' | 'logger'>;
 
@@ -89,6 +93,7 @@ export function restoreClusterHandler(
     const data = await withCurrentAppNames(deps.kv, { ...saved, at: backup.at }, signal);
     const parts = [
       ...(await keyParts(deps, data, signal)),
+      ...(await testScheduleParts(deps, data, signal)),
       ...(await listSettingParts(data, caller.name, signal)),
       ...(await secretParts(deps, data, caller.name, signal)),
       ...(await scheduleParts(deps, data, caller.name, signal)),
@@ -179,6 +184,34 @@ async function keyParts(
     }
   }
   return parts;
+}
+
+/** The fields of `covey/failover-tests/APP` that do not describe the replica of the old cluster. */
+const testScheduleSchema = z.object({
+  created_at: z.number().nullish(),
+  schedule: z.looseObject({ every: z.number() }),
+});
+
+/** Returns the schedules of failover tests, for the apps of which this cluster knows no test. */
+async function testScheduleParts(
+  { kv }: ClusterDeps,
+  { entries }: ClusterData,
+  signal: AbortSignal,
+): Promise<RestorablePart[]> {
+  const existing = await kv.list(FAILOVER_TEST_PREFIX, { signal, consistent: true });
+  return entries.flatMap(({ key, value }) => {
+    const saved = key.startsWith(FAILOVER_TEST_PREFIX) ? readJson(value, testScheduleSchema) : undefined;
+    if (saved === undefined || existing.some((each) => each.key === key)) return [];
+    const restore = async () => (await kv.cas(key, JSON.stringify(saved), 0, signal)) !== undefined;
+    const about = `every ${formatDuration(saved.schedule.every)}`;
+    return {
+      kind: 'failover-test',
+      name: key.slice(FAILOVER_TEST_PREFIX.length),
+      differs: false,
+      about,
+      restore,
+    };
+  });
 }
 
 function isSame(one: string, other: string): boolean {

@@ -105,6 +105,7 @@ export function originFieldsOf(
   return {
     continues: periodsUntil(record, backup.at),
     ...(record.update_overrides && { update_overrides: record.update_overrides }),
+    ...(record.conversions && { conversions: record.conversions }),
     ...(names.length > 0 && { former_names: names }),
     ...(sources && { former_sources: sources }),
     ...(original && { restored_from: original }),

@@ -64,7 +64,11 @@ export function parseFailoverTests(entries: readonly Pick<KvEntry, 'key' | 'valu
 /** Returns an app's state, which is empty if the key belongs to an earlier app with the same name. */
 export function failoverTestOf(states: FailoverTestStates, { name, record }: NamedRecord): FailoverTestState {
   const state = states.get(name);
-  return state && (state.created_at ?? 0) === (record.created_at ?? 0) ? state : {};
+  const createdAt = state?.created_at ?? 0;
+  if (state && createdAt === (record.created_at ?? 0)) return state;
+  // An app that was restored from its backup has other replicas, but the same schedule.
+  const isRestored = record.continues?.some(({ from }) => from === createdAt);
+  return isRestored && state?.schedule ? { schedule: state.schedule } : {};
 }
 
 const stateIn = (entry: KvEntry | undefined, app: NamedRecord): FailoverTestState =>

@@ -130,6 +130,8 @@ describe("a backup of Consul's data", () => {
     kv.write('covey/tokens/login', token({ session: { role: 'admin' } }));
     kv.write('maintenance/shop_master.ddb14', 'x');
     kv.write('maintenance/.changed', '{}');
+    const tests = { created_at: 1, schedule: { every: 3_600_000, since: 2 }, compared_at: 3 };
+    kv.write('covey/failover-tests/shop_master.ddb14', JSON.stringify(tests));
     kv.write('app/shop_master.ddb14', '{"repo_url": "r"}');
     const webhook = { key: 'f'.repeat(64), id: 'i' };
     kv.write('covey/follow/shop_master.ddb14', JSON.stringify({ by: 'anna', role: 'operator', webhook }));
@@ -147,6 +149,7 @@ describe("a backup of Consul's data", () => {
       ['token', 't1', 'anna, ci'],
       ['follow', 'shop_master.ddb14', ''],
       ['maintenance', 'shop_master.ddb14', ''],
+      ['failover-test', 'shop_master.ddb14', 'every 1 h'],
       ['secret', 'shop_master.ddb14 key', ''],
       ['backups', 'schedule', 'every 1d, keep 1d:1w'],
       ['app', 'shop_master.ddb14', 'restore it with `covey backup restore --all`'],
@@ -155,6 +158,7 @@ describe("a backup of Consul's data", () => {
     await fresh.restore({ id: plan.id ?? '' });
     const { entries } = fresh.kv;
     expect(entries.get('covey/users/anna')?.value).toBe(anna);
+    expect(entries.get('covey/failover-tests/shop_master.ddb14')?.value).not.toContain('compared_at');
     expect([await fresh.value(KEY), entries.has('app/shop_master.ddb14')]).toEqual(['secret value', false]);
     // The webhook's secret is derived from a key that the new cluster does not have.
     expect(JSON.parse(entries.get('covey/follow/shop_master.ddb14')?.value ?? '')).not.toHaveProperty(

@@ -101,6 +101,15 @@ describe('a restore', () => {
     for (const { action } of plan.steps) expect(actionSchema.parse(action)).toEqual(action);
   });
 
+  it('is refused for a snapshot from before other volumes were merged into its volume', () => {
+    const merged = (minutesAgo: number) =>
+      planInput({
+        conversions: [{ volume: 'shop_files', deploy_id: 'd', merged_at: NOW - minutesAgo * MINUTE_MS }],
+      });
+    expect(() => restore(merged(60))).toThrow('lacks the nested directories');
+    expect(restore(merged(120)).restores).toHaveLength(2);
+  });
+
   it('keeps the container names of an app that Compose 1 created', () => {
     const plan = restore(planInput({ ct: { web: 'shop_web_1' } }));
     for (const id of ['stop@n1', 'start@n1']) expect(actionOf(plan, id)).toMatchObject({ underscores: true });
