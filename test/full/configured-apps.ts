@@ -40,7 +40,7 @@ export async function deployConfiguredApps(): Promise<void> {
   await cli('app', 'rename', 'draft', 'store', '--wait');
   await cli('app', 'update', 'store', '--schedule', '30 3 1 1 *', '--zone', 'UTC', '--min-age', '3d');
   await cli('cluster', 'config', 'set', 'addresses.office', '192.0.2.0/24');
-  await enter('sesame', 'secret', 'set', 'shop', 'key');
+  await enter('sesame', 'secret', 'set', 'covey://apps/shop', 'key', '--branch', 'covey-up');
   const files = { 'site/index.php': 'code\n', 'site/state.txt': 'seed\n', 'site/build/app.js': '' };
   await shop.writeProject({ 'compose.yaml': SHOP_FILE, ...files, ...(await notesImageFiles()) });
   await shop.up(
