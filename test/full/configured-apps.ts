@@ -64,21 +64,17 @@ export async function deployConfiguredApps(): Promise<void> {
   await inShop('echo written >>/site/state.txt; echo logged >/site/audit.log');
 }
 
-/** The fields of a record that describe a deploy or an app's past. All others are settings. */
-const HISTORY_FIELDS = [
-  'deploy_id',
-  'previous_deploy_id',
-  'deploy_date',
-  'revision',
-  'created_at',
-  'continues',
+/** The fields of a record that describe its deploy, its past and its nodes. All others are settings. */
+const NOT_SETTINGS = [
+  ...['deploy_id', 'previous_deploy_id', 'deploy_date', 'revision', 'created_at', 'accepted_warnings'],
+  ...['master', 'slave', 'ip', 'routes'],
 ];
 
-export async function readSettings(): Promise<unknown> {
+export async function readSettings(): Promise<object> {
   const settingsOf = async (app: string) => ({
     record: Object.fromEntries(
       Object.entries((await record(app)) ?? {}).filter(
-        ([field, value]) => value !== null && !HISTORY_FIELDS.includes(field),
+        ([field, value]) => value !== null && !NOT_SETTINGS.includes(field),
       ),
     ),
     testIntervalMs: /"everyMs": *"?(\d+)/.exec(await cli('failover', 'show', app, '--json'))?.[1],

@@ -36,7 +36,7 @@ const log = (line: string) => void process.stderr.write(`lab: ${line}\n`);
 const stack = new AsyncDisposableStack();
 let app: PublishedApp;
 let s3: S3;
-let settings: unknown;
+let settings: object;
 
 beforeAll(async () => {
   const outside = await mkdtemp(join(tmpdir(), 'covey-fire-'));
@@ -138,7 +138,8 @@ it('three new machines restore everything from the backup store, and no backed-u
 
 it('restores every setting of the apps', async () => {
   expect(settings).toMatchObject({ shop: { testIntervalMs: '604800000' } });
-  expect(await readSettings()).toEqual(settings);
+  // A deploy adds the services that each rule covers.
+  expect(await readSettings()).toMatchObject(settings);
 });
 
 it('restores apps that work with their link, variables, secret, files and sign-in', expectConfiguredAppsWork);
