@@ -207,7 +207,7 @@ const forbidden = [
   },
   {
     name: 'no-orphans',
-    from: { orphan: true, path: '^(src|lab|bench|docs)/', pathNot: '^src/generated/' },
+    from: { orphan: true, path: '^(src|lab|bench|docs)/' },
     to: {},
   },
   {
