@@ -71,14 +71,11 @@ const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/|import/)';
 /** The modules that parse a CADDYFILE or a HAPROXY, or return its contents. */
 const ROUTE_PARSERS = ['^src/render/caddyfile/', '^src/render/haproxy/(binds|definition|describe)[.]ts$'];
 
-/** Those among them that only validate or change a text. Every layer above `render` may use them. */
-const ROUTE_TEXT_TOOLS = '^src/render/caddyfile/(confinement|problems|transform)[.]ts$';
+/** Those among them that only validate a text, change it or report its traits. Every layer may use them. */
+const ROUTE_TEXT_TOOLS = '^src/render/caddyfile/(confinement|problems|site-traits|transform)[.]ts$';
 
-/** One directory describes the routes, and one module joins the services' texts for the record. */
-const ROUTE_READERS = [
-  '^src/app/entrances/(describe-routes|old-routes|record-traits|text-routes)[.]ts$',
-  '^src/app/definition/proxy-routes[.]ts$',
-];
+/** The part of the list of entrances that turns the texts into routes. */
+const ROUTE_READER = '^src/app/entrances/text-routes[.]ts$';
 
 const HANDLERS = join(import.meta.dirname, 'src/handlers');
 
@@ -193,14 +190,13 @@ const forbidden = [
     name: 'only-render-parses-proxy-configuration',
     comment:
       'Use `routesOf` or another query in src/app/entrances, or move the check or the change to render.',
-    from: { path: '^src/', pathNot: [...['render', 'proxy'].map(directory), ...ROUTE_READERS] },
+    from: { path: '^src/', pathNot: [...['render', 'proxy'].map(directory), ROUTE_READER] },
     to: { path: ROUTE_PARSERS, pathNot: ROUTE_TEXT_TOOLS },
   },
   {
     name: 'proxy-passes-configuration-on-unread',
     comment: 'Use a query in src/app/entrances, or move the code to render.',
-    // These two files only validate a stored HAPROXY for `render`.
-    from: { path: directory('proxy'), pathNot: '^src/proxy/(app-parts|good-parts)[.]ts$' },
+    from: { path: directory('proxy') },
     to: {
       path: '^src/render/(caddyfile/(app|describe|lexer|parser)|haproxy/(binds|definition|describe))[.]ts$',
     },

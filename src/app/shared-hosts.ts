@@ -1,5 +1,5 @@
 import { memoizeByObject } from '../lib/memoize.ts';
-import { usesClientAuth } from './entrances/record-traits.ts';
+import { usesClientAuth } from '../render/caddyfile/site-traits.ts';
 import { appModelOf } from './model.ts';
 import type { AppRecord } from './record.ts';
 

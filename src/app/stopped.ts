@@ -1,7 +1,7 @@
 import { CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { indexesOfSitesNeeding } from './entrances/record-traits.ts';
+import { indexesOfSitesNeeding } from '../render/caddyfile/site-traits.ts';
 import type { AppRecord, NamedRecord } from './record.ts';
 
 /** The fields of a record that determine which services are stopped. */

@@ -14,8 +14,8 @@ import {
 import { asCoveyError } from '../lib/errors.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
+import { readHaproxy } from '../render/haproxy/checks.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
-import { readHaproxy } from '../render/haproxy/definition.ts';
 import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import { hasOwnPorts } from '../render/haproxy/sections.ts';
 import { wildcardFor } from '../render/wildcards.ts';

@@ -5,7 +5,7 @@ import { createJsonWriter } from '../lib/json-writer.ts';
 import type { Logger } from '../lib/logger.ts';
 import { loadState, logStateLoss } from '../lib/state-file.ts';
 import type { CaddyApp } from '../render/caddy.ts';
-import { readHaproxy } from '../render/haproxy/definition.ts';
+import { readHaproxy } from '../render/haproxy/checks.ts';
 import { type HaproxyConfigPart, haproxyPartName, splitHaproxyParts } from './swarm.ts';
 
 /** The parts that the proxies last accepted, by app. */

@@ -1,9 +1,9 @@
-import { servedAddressesOf } from '../app/entrances/record-traits.ts';
 import { areRelayed } from '../app/shared-hosts.ts';
 import { sharedHostsIn } from '../cluster/app-queries.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { formatSiteAddress, type SiteAddress } from '../render/caddyfile/address.ts';
+import { servedAddressesOf } from '../render/caddyfile/site-traits.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { compareCodeUnits } from '../render/haproxy/domains.ts';
 import type { PartOrError } from './quarantine.ts';

@@ -1,8 +1,8 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { upstreamHostsIn } from '../../render/caddyfile/site-traits.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
-import { upstreamHostsIn } from '../entrances/text-routes.ts';
 import { isOnClusterNetwork, isOnProxyNetwork } from '../proxy-networks.ts';
 import type { ReleaseVolume } from '../release.ts';
 import { type CoveyExtension, declaredSettingKeys } from '../settings/extension.ts';

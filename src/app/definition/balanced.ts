@@ -1,9 +1,8 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { isHaproxyIdentifier } from '../../render/haproxy/line.ts';
-import type { ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
-import type { SiteRoute } from '../entrances/routes.ts';
+import type { PortRoute, SiteRoute } from '../entrances/routes.ts';
 import { routeTextsOf } from './service-routes.ts';
 
 /** The label that runs a service on several nodes: `all`, or comma-separated node names. */
@@ -133,8 +132,7 @@ interface Volume {
 interface BalanceContext {
   /** The routes of the sites that each service defines. */
   sites: ReadonlyMap<string, readonly SiteRoute[]>;
-  /** Each service's HAPROXY. */
-  ports: ReadonlyMap<string, ServiceHaproxy>;
+  ports: readonly PortRoute[];
   /** The app's own volumes, without the external ones. */
   volumes: readonly Volume[];
 }
@@ -172,7 +170,9 @@ export function parseBalanceSpec(
   };
   const mounted = names.flatMap((name) => mountedBy(config.services[name] ?? {}, context.volumes));
   if (mounted.length > 0) balanced.volumes = [...new Set(mounted.map(({ full }) => full))];
-  const ports = names.filter((name) => isReachedByPort(config, name) && context.ports.has(name));
+  const ports = names.filter(
+    (name) => isReachedByPort(config, name) && proxiedPortsOf(context.ports, name).length > 0,
+  );
   if (ports.length > 0) balanced.ports = ports;
   if (deciding.length > 0) balanced.quorum = deciding;
   return { balanced, problems };
@@ -245,7 +245,7 @@ function serviceFaults(
       ({ short }) =>
         `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE_LABEL}: "off"\``,
     ),
-    ...(isReachedByPort(config, name) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
+    ...(isReachedByPort(config, name) ? unpublishedPortFaults(service, proxiedPortsOf(ports, name)) : []),
     ...(own.length > 0 && (upstreams.length === 0 || upstreams.some(({ protocol }) => protocol))
       ? ['requires a site that sends requests to the container of this service over plain HTTP']
       : []),
@@ -265,20 +265,20 @@ function serviceFaults(
  */
 function unpublishedPortFaults(
   { network_mode: mode, ports }: ProjectService,
-  part: ServiceHaproxy,
+  routes: readonly PortRoute[],
 ): string[] {
   if (mode === 'host') return [];
   const open = (ports ?? []).map(({ published }) => String(published ?? ''));
-  const peerPorts = Object.values(part).flatMap(({ backends }) =>
-    backends.map((each) => each.peer_port ?? 0),
-  );
-  return [...new Set(peerPorts)]
+  return [...new Set(routes.map(({ peer_port: port }) => port ?? 0))]
     .filter((port) => !open.includes(String(port)))
     .map(
       (port) =>
         `without a site requires \`peer_port\` ${port} from HAPROXY to be open on each node: publish it under \`ports\`, or set \`network_mode: host\``,
     );
 }
+
+const proxiedPortsOf = (routes: readonly PortRoute[], name: string): PortRoute[] =>
+  routes.filter(({ service, entry }) => service === name && entry !== undefined);
 
 const hostsIn = (sites: readonly SiteRoute[]): string[] => [...new Set(sites.map(({ host }) => host))];
 

@@ -4,13 +4,13 @@ import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningFields } from '../../lib/warnings.ts';
 import { renderCaddyPart } from '../../render/caddy.ts';
+import { siteAddressesIn } from '../../render/caddyfile/site-traits.ts';
 import { toCaddy2 } from '../../render/caddyfile/transform.ts';
 import { renderHaproxyApp } from '../../render/haproxy/config.ts';
 import { hostsOfDomains } from '../../render/haproxy/domains.ts';
 import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { describeRoutes, sitesDefinedBy } from '../entrances/describe-routes.ts';
-import { siteAddressesIn } from '../entrances/text-routes.ts';
 import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { codeVolumesOf } from '../settings/data/whole-mounts.ts';
@@ -27,7 +27,7 @@ import { changedDatabaseWarnings } from './database-variables.ts';
 import { parseFollowOptions } from './following.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
 import { neededPathsOf } from './needed-paths.ts';
-import { collectFaults, readProxyRoutes } from './proxy-routes.ts';
+import { collectFaults, joinProxyRoutes } from './proxy-routes.ts';
 import { releaseWarningsOf } from './release-warnings.ts';
 import { failoverWarnings, scheduleProblems } from './schedules.ts';
 import { routeTextsOf } from './service-routes.ts';
@@ -94,8 +94,8 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   /** Faults that would reject a new commit, but are tolerated in a release that has run. */
   const tolerated: string[] = [];
   (isOld ? tolerated : problems).push(...keyProblems(config));
-  const routes = readProxyRoutes({ config, containers, nodes, isOld });
-  const { caddyfile, haproxy, ports } = routes;
+  const routes = joinProxyRoutes({ config, containers, nodes, isOld });
+  const { caddyfile, haproxy } = routes;
   problems.push(...routes.problems);
   tolerated.push(...routes.tolerated);
   const checkUrls = Object.entries(config.services).flatMap(([name, { environment }]) => {
@@ -146,7 +146,8 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   ];
   if (problems.length > 0) return { problems, warnings };
   const sites = new Map(services.map((name) => [name, sitesDefinedBy(config, name, containers)]));
-  const balancing = parseBalanceSpec(config, { sites, ports, volumes });
+  const described = describeRoutes(source);
+  const balancing = parseBalanceSpec(config, { sites, ports: described.ports, volumes });
   const startFirst = findStartFirstSwap(config, {
     releaseDir,
     before,
@@ -165,7 +166,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     caddyfile,
     ...siteAddressesIn(caddyfile),
     haproxy,
-    routes: describeRoutes(source),
+    routes: described,
     ...(before && { runningRoutes: describeRoutes({ ...source, config: before }) }),
     ...(runningCode.length > 0 && { runningCode }),
     hasUpdateScript: source.hasUpdateScript,

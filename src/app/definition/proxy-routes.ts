@@ -6,16 +6,11 @@ import {
   caddyfileProblems,
   caddyfileViolations,
 } from '../../render/caddyfile/problems.ts';
+import { upstreamHostsIn } from '../../render/caddyfile/site-traits.ts';
 import { joinCaddyfiles, withOwnContainers } from '../../render/caddyfile/transform.ts';
-import {
-  HaproxyFaultsError,
-  haproxyViolations,
-  mergeHaproxy,
-  parseHaproxy,
-} from '../../render/haproxy/definition.ts';
-import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
+import { joinHaproxy, storedHaproxyViolations } from '../../render/haproxy/checks.ts';
+import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import type { ProjectModel } from '../compose/model.ts';
-import { upstreamHostsIn } from '../entrances/text-routes.ts';
 import { isOnProxyNetwork } from '../proxy-networks.ts';
 import { isReachedByPort } from './balanced.ts';
 import { containerNameFault } from './compose.ts';
@@ -44,41 +39,37 @@ export interface ReleaseRoutes {
   /** The sites of all services, with `$CONTAINER` replaced. */
   caddyfile: string;
   haproxy: HaproxyDefinition;
-  /** The same by service. */
-  sites: Map<string, string>;
-  ports: Map<string, ServiceHaproxy>;
   problems: string[];
   /** Faults that would reject a new commit, but are tolerated in a release that has run. */
   tolerated: string[];
 }
 
 /** Validates and merges the hand-written and the generated routes of all services. */
-export function readProxyRoutes(input: RouteInput): ReleaseRoutes {
+export function joinProxyRoutes(input: RouteInput): ReleaseRoutes {
   const { config, containers, isOld } = input;
   const routes: ReleaseRoutes = {
     caddyfile: '',
     haproxy: {},
-    sites: new Map(),
-    ports: new Map(),
     problems: [],
     tolerated: [],
   };
-  const parts = Object.keys(config.services).flatMap((name) => {
-    addSites(routes, name, input);
-    return addPorts(routes, name, input);
-  });
+  const names = Object.keys(config.services);
+  const sites = names.flatMap((name) => sitesOf(routes, name, input));
   const all = Object.keys(containers).join(', ');
-  routes.caddyfile =
-    collectFaults(routes.problems, all, () => joinCaddyfiles([...routes.sites.values()])) ?? '';
+  routes.caddyfile = collectFaults(routes.problems, all, () => joinCaddyfiles(sites)) ?? '';
   // Also check the containers that the CADDYFILE names directly, without $CONTAINER.
   for (const container of upstreamHostsIn(routes.caddyfile, Object.values(containers))) {
     const fault = containerNameFault(container, 'caddy');
     if (fault !== undefined)
       routes.problems.push(unresolvableNameError('CADDYFILE', container, fault).message);
   }
-  routes.haproxy = collectFaults(routes.problems, all, () => mergeHaproxy(parts, { isOld })) ?? {};
-  if (isOld) routes.tolerated.push(...haproxyViolations(routes.haproxy));
-  return routes;
+  const { haproxy, faults } = joinHaproxy(
+    names.flatMap((name) => haproxySourcesOf(routes, name, input)),
+    { isOld },
+  );
+  routes.problems.push(...faults.map(({ service = all, fault }) => `service ${service}: ${fault}`));
+  if (isOld) routes.tolerated.push(...storedHaproxyViolations(haproxy));
+  return { ...routes, haproxy };
 }
 
 /** Returns the problems of a compose model's CADDYFILEs on nodes that run covey's own Caddy. */
@@ -90,19 +81,19 @@ export function missingCaddyModulesOf(model: ProjectModel): string[] {
   );
 }
 
-/** Returns the result of `work`. If it fails with `invalid`, adds its faults to `problems`. */
+/** Returns the result of `work`. If it fails with `invalid`, adds its message to `problems`. */
 export function collectFaults<T>(problems: string[], service: string, work: () => T): T | undefined {
   try {
     return work();
   } catch (thrown) {
     if (!(thrown instanceof CoveyError) || thrown.code !== 'invalid') throw thrown;
-    const faults = thrown instanceof HaproxyFaultsError ? thrown.faults : [thrown.message];
-    problems.push(...faults.map((fault) => `service ${service}: ${fault}`));
+    problems.push(`service ${service}: ${thrown.message}`);
     return undefined;
   }
 }
 
-function addSites(routes: ReleaseRoutes, name: string, input: RouteInput): void {
+/** Returns the valid sites of a service as one text, if it has any, and adds its faults to `routes`. */
+function sitesOf(routes: ReleaseRoutes, name: string, input: RouteInput): string[] {
   const { problems, tolerated } = routes;
   const prefixed = (fault: string) => `service ${name}: ${fault}`;
   const texts = routeTextsOf(input.config, name, 'CADDYFILE').flatMap((caddyfile) => {
@@ -114,7 +105,7 @@ function addSites(routes: ReleaseRoutes, name: string, input: RouteInput): void 
     return text !== undefined && faults.length === 0 ? [withOwnContainers(text, reachableNames(input))] : [];
   });
   const joined = collectFaults(problems, name, () => joinCaddyfiles(texts));
-  if (joined) routes.sites.set(name, joined);
+  return joined ? [joined] : [];
 }
 
 /** Explains the faults of a CADDYFILE that seems to be meant for the service's own Caddy. */
@@ -141,20 +132,13 @@ export function reachableNames({
   return Object.fromEntries(entries);
 }
 
-function addPorts(
-  routes: ReleaseRoutes,
-  name: string,
-  input: RouteInput,
-): { ct: string; part: ServiceHaproxy }[] {
-  const { config, containers, isOld } = input;
-  return routeTextsOf(config, name, 'HAPROXY').flatMap((haproxy) => {
+function haproxySourcesOf({ problems }: ReleaseRoutes, service: string, input: RouteInput) {
+  const { config, containers } = input;
+  return routeTextsOf(config, service, 'HAPROXY').map((text) => {
     const ct =
-      (isReachedByPort(config, name) && containers[name]) ||
-      collectFaults(routes.problems, name, () => reachableContainer(name, 'HAPROXY', input));
-    const part = collectFaults(routes.problems, name, () => parseHaproxy(haproxy, { isOld }));
-    if (part === undefined || ct === undefined) return [];
-    routes.ports.set(name, { ...routes.ports.get(name), ...part });
-    return [{ ct, part }];
+      (isReachedByPort(config, service) && containers[service]) ||
+      collectFaults(problems, service, () => reachableContainer(service, 'HAPROXY', input));
+    return { service, ct, text };
   });
 }
 

@@ -1,6 +1,4 @@
 import { appNetworkOf, CLUSTER_NETWORK } from '../../access/people.ts';
-import { unlessInvalid } from '../../lib/errors.ts';
-import { mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
 import type { ProjectModel, ProjectService } from '../compose/model.ts';
 import { isReachedByPort } from '../definition/balanced.ts';
 import { containersOf } from '../definition/compose.ts';
@@ -13,13 +11,7 @@ import { summaryOf } from '../settings/summary.ts';
 import { generatedBy050 } from './old-routes.ts';
 import type { AppRoutes, NetworkRoute, PortRoute, Restriction, SiteRoute } from './routes.ts';
 import { distinctRoutes } from './routes.ts';
-import {
-  portRestrictionsIn,
-  portRoutesIn,
-  servicesByHostOf,
-  siteRestrictionsIn,
-  siteRoutesIn,
-} from './text-routes.ts';
+import { portRoutesInRelease, servicesByHostOf, siteRestrictionsIn, siteRoutesIn } from './text-routes.ts';
 
 export interface RouteSource {
   /** A release's model, with the values that containers get. */
@@ -88,26 +80,21 @@ export function sitesDefinedBy(config: ProjectModel, service: string, containers
   ];
 }
 
-/** Returns the ports of HAProxy. A handwritten entry can extend a generated one, so they are merged first. */
+/** Returns the ports of HAProxy. */
 function proxiedPortsOf(
   config: ProjectModel,
   containers: Containers,
 ): { routes: PortRoute[]; restrictions: Restriction[] } {
   const generated = generatedRoutesOf(config);
-  const parse = (text = '') => unlessInvalid(() => parseHaproxy(text, { isOld: true })) ?? {};
-  const parts = Object.entries(containers).flatMap(([service, ct]) => [
-    { ct, isGenerated: false, part: parse(writtenRoutesOf(config, service, 'HAPROXY')) },
-    { ct, isGenerated: true, part: parse(generatedBy050(generated[service]).HAPROXY) },
-    { ct, isGenerated: true, part: haproxyOfPorts(generated[service]?.ports ?? []) },
-  ]);
-  const entries = new Set(parts.flatMap(({ isGenerated, part }) => (isGenerated ? Object.keys(part) : [])));
-  const definition = unlessInvalid(() => mergeHaproxy(parts, { isOld: true })) ?? {};
-  const routes = portRoutesIn(definition, {
+  const sources = Object.entries(containers).map(([service, ct]) => ({
+    ct,
+    written: writtenRoutesOf(config, service, 'HAPROXY'),
+    generated: generatedBy050(generated[service]).HAPROXY ?? haproxyOfPorts(generated[service]?.ports ?? []),
+  }));
+  return portRoutesInRelease(sources, {
     services: servicesByHostOf(containers),
-    isGenerated: (entry) => entries.has(entry),
     isSpread: (service) => isReachedByPort(config, service),
   });
-  return { routes, restrictions: portRestrictionsIn(definition) };
 }
 
 /** Returns the ports that Docker publishes, and those that the settings have closed. */

@@ -1,12 +1,9 @@
 // Version 0.5.0 and earlier stored routes only as the text for the proxies, even the generated ones.
-import { unlessInvalid } from '../../lib/errors.ts';
-import { readHaproxy } from '../../render/haproxy/definition.ts';
-import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
 import type { ServiceRoutes } from '../definition/service-routes.ts';
 import type { AppRecord } from '../record.ts';
 import type { AppRoutes } from './routes.ts';
 import { distinctRoutes } from './routes.ts';
-import { portRoutesIn, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
+import { portRoutesInRecord, servicesByHostOf, siteRoutesIn } from './text-routes.ts';
 
 /** Returns the generated texts of a pinned model that does not have their routes as data. */
 export const generatedBy050 = ({ CADDYFILE, HAPROXY, sites, ports }: ServiceRoutes = {}) => ({
@@ -19,10 +16,8 @@ export type RecordTexts = Pick<AppRecord, 'caddyfile' | 'haproxy' | 'ct' | 'sett
 /** Derives the routes from a record's text. An invalid text has none, and is reported as a quarantine. */
 export function routesInRecordTexts({ caddyfile, haproxy, ct, settings, balanced }: RecordTexts): AppRoutes {
   const services = servicesByHostOf(ct);
-  const definition = unlessInvalid(() => readHaproxy(haproxy)) ?? {};
-  const ports = portRoutesIn(definition, {
+  const ports = portRoutesInRecord(haproxy, Boolean(settings), {
     services,
-    isGenerated: (entry) => Boolean(settings) && hasGeneratedForm(definition, entry),
     isSpread: (service) => balanced?.ports?.includes(service) ?? false,
   });
   return {
@@ -31,13 +26,4 @@ export function routesInRecordTexts({ caddyfile, haproxy, ct, settings, balanced
     networks: [],
     is_partial: true,
   };
-}
-
-/** Whether an entry has the name, the `bind` and the backend that covey generates for a port. */
-function hasGeneratedForm(definition: HaproxyDefinition, entry: string): boolean {
-  const { frontend, backends = [] } = definition[entry] ?? {};
-  return backends.some(
-    ({ name, peer_port: port }) =>
-      name === entry && entry.endsWith(`-port-${port}`) && frontend?.bind.includes(`*:${port}`),
-  );
 }

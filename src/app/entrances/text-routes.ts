@@ -1,10 +1,12 @@
-// Turns a CADDYFILE and a HAPROXY into data. Outside `render`, only this directory may read them.
-import { domainsOfSiteAddresses, urlsOfSiteAddresses } from '../../render/caddyfile/address.ts';
+// Turns a CADDYFILE and a HAPROXY into routes. Outside `render`, only this module may parse them.
+import { unlessInvalid } from '../../lib/errors.ts';
 import { describeCaddyfile } from '../../render/caddyfile/describe.ts';
 import { HOST_UPSTREAM_SUFFIX, withoutHostSuffix } from '../../render/caddyfile/host-upstreams.ts';
 import { pathPrefixOf, restrictedPathsOf } from '../../render/caddyfile/restrictions.ts';
+import { readHaproxy } from '../../render/haproxy/checks.ts';
+import { mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
 import { describeHaproxy } from '../../render/haproxy/describe.ts';
-import type { HaproxyDefinition } from '../../render/haproxy/sections.ts';
+import type { HaproxyDefinition, ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import { isDatabasePort } from '../settings/routes/known-images.ts';
 import { distinctRoutes, type PortRoute, type Restriction, restrictionAt, type SiteRoute } from './routes.ts';
 
@@ -49,52 +51,60 @@ export const siteRestrictionsIn = (caddyfile: string): Restriction[] =>
     ),
   );
 
-export const portRestrictionsIn = (definition: HaproxyDefinition): Restriction[] =>
-  describeHaproxy(definition).flatMap(({ entry, restrictions }) =>
-    restrictions.map((line) => restrictionAt(`:${entry}`, line.trim().split(/\s+/))),
-  );
-
-/** Returns the names among `hosts` to which a CADDYFILE sends requests through a network of containers. */
-export function upstreamHostsIn(caddyfile: string, hosts: readonly string[]): string[] {
-  const named = new Set(
-    describeCaddyfile(caddyfile).flatMap(({ proxies }) => proxies.flat().map(({ host }) => host)),
-  );
-  return hosts.filter((host) => named.has(host.toLowerCase()));
-}
-
-const addressesIn = (caddyfile: string) =>
-  distinctRoutes(describeCaddyfile(caddyfile).flatMap(({ addresses }) => addresses));
-
-/** Returns no hosts for an invalid text, which the validation of the release reports. */
-export const siteHostsIn = (caddyfile: string): string[] => [
-  ...new Set(addressesIn(caddyfile).map(({ host }) => host)),
-];
-
-/** Returns the `urls` and the `domains` of a release. */
-export function siteAddressesIn(caddyfile: string): { urls: string[]; domains: string[] } {
-  const addresses = addressesIn(caddyfile);
-  return { urls: urlsOfSiteAddresses(addresses), domains: domainsOfSiteAddresses(addresses) };
-}
-
-/** Whether a CADDYFILE has sites, and none of them needs a container. */
-export function isStandaloneCaddyfile(caddyfile: string): boolean {
-  const sites = describeCaddyfile(caddyfile);
-  return sites.length > 0 && sites.every(({ isStandalone }) => isStandalone);
-}
-
 interface HaproxyContext {
   services: ServicesByHost;
-  /** Whether covey has generated an entry for a port in `ports`. */
-  isGenerated: (entry: string) => boolean;
   /** Whether a service runs on several nodes, and opens its `peer_port` itself. */
   isSpread: (service: string) => boolean;
 }
 
-export function portRoutesIn(definition: HaproxyDefinition, context: HaproxyContext): PortRoute[] {
+/** The HAPROXY of one service. */
+export interface HaproxySource {
+  ct: string;
+  written: string | undefined;
+  /** The entries for the service's `ports`. Version 0.5.0 stored them as text. */
+  generated: ServiceHaproxy | string;
+}
+
+/** Returns the ports of a release. A handwritten entry can extend a generated one, so they are merged first. */
+export function portRoutesInRelease(
+  sources: readonly HaproxySource[],
+  context: HaproxyContext,
+): { routes: PortRoute[]; restrictions: Restriction[] } {
+  const parse = (text = '') => unlessInvalid(() => parseHaproxy(text, { isOld: true })) ?? {};
+  const parts = sources.flatMap(({ ct, written, generated }) => [
+    { ct, isGenerated: false, part: parse(written) },
+    { ct, isGenerated: true, part: typeof generated === 'string' ? parse(generated) : generated },
+  ]);
+  const entries = new Set(parts.flatMap(({ isGenerated, part }) => (isGenerated ? Object.keys(part) : [])));
+  const definition = unlessInvalid(() => mergeHaproxy(parts, { isOld: true })) ?? {};
+  return {
+    routes: portRoutesIn(definition, context, (entry) => entries.has(entry)),
+    restrictions: describeHaproxy(definition).flatMap(({ entry, restrictions }) =>
+      restrictions.map((line) => restrictionAt(`:${entry}`, line.trim().split(/\s+/))),
+    ),
+  };
+}
+
+/** Returns the ports in a record's `haproxy`, which does not mark the entries that covey has generated. */
+export function portRoutesInRecord(
+  haproxy: unknown,
+  hasSettings: boolean,
+  context: HaproxyContext,
+): PortRoute[] {
+  const definition = unlessInvalid(() => readHaproxy(haproxy)) ?? {};
+  return portRoutesIn(definition, context, (entry) => hasSettings && hasGeneratedForm(definition, entry));
+}
+
+/** @param isGenerated whether covey has generated an entry for a port in `ports` */
+function portRoutesIn(
+  definition: HaproxyDefinition,
+  context: HaproxyContext,
+  isGenerated: (entry: string) => boolean,
+): PortRoute[] {
   return describeHaproxy(definition).map(({ entry, first, last, isLoopback, backend, restrictions }) => {
     const service = context.services.get(backend.ct?.toLowerCase() ?? '') ?? '';
     return {
-      kind: context.isGenerated(entry) ? 'port' : 'haproxy',
+      kind: isGenerated(entry) ? 'port' : 'haproxy',
       service,
       protocol: 'tcp',
       published: first,
@@ -109,4 +119,13 @@ export function portRoutesIn(definition: HaproxyDefinition, context: HaproxyCont
       ...(backend.peer_port !== undefined && { peer_port: backend.peer_port }),
     };
   });
+}
+
+/** Whether an entry has the name, the `bind` and the backend that covey generates for a port. */
+function hasGeneratedForm(definition: HaproxyDefinition, entry: string): boolean {
+  const { frontend, backends = [] } = definition[entry] ?? {};
+  return backends.some(
+    ({ name, peer_port: port }) =>
+      name === entry && entry.endsWith(`-port-${port}`) && frontend?.bind.includes(`*:${port}`),
+  );
 }

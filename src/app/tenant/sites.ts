@@ -1,10 +1,10 @@
 import { isReadableCaddyfile, tenantCaddyfileFaults } from '../../render/caddyfile/confinement.ts';
+import { siteHostsIn } from '../../render/caddyfile/site-traits.ts';
 import { withOwnContainers } from '../../render/caddyfile/transform.ts';
 import { forbiddenTenantLines, nodePortsByEntry } from '../../render/haproxy/confinement.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { parseCheckUrls } from '../definition/checks.ts';
 import { generatedRoutesOf, ROUTES_KEY, writtenRoutesOf } from '../definition/service-routes.ts';
-import { siteHostsIn } from '../entrances/text-routes.ts';
 import { isHostAllowed, isPortAllowed, portRangeHint } from './hosts.ts';
 import { ignoreInvalid, type PolicyFault, type PolicyScope } from './rule.ts';
 

@@ -1,4 +1,3 @@
-import { proxiesDirectly, usesClientAuth } from '../../app/entrances/record-traits.ts';
 import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { MAX_EXTRA_HOLD_S } from '../../app/hold.ts';
 import { appModelOf } from '../../app/model.ts';
@@ -6,6 +5,7 @@ import type { AppRecord } from '../../app/record.ts';
 import { isAppStopped, onlyRunningField } from '../../app/stopped.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { proxiesDirectly, usesClientAuth } from '../../render/caddyfile/site-traits.ts';
 import { hasOwnPorts } from '../../render/haproxy/sections.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import type { PlanBuilder, Step } from '../plan.ts';

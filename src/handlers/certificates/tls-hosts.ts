@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import { tlsSitesOf } from '../../app/entrances/record-traits.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { DEFAULT_RENEWAL_RATIO } from '../../proxy/certificates/newest.ts';
+import { tlsSitesOf } from '../../render/caddyfile/site-traits.ts';
 import { isWildcardHost } from '../../render/wildcards.ts';
 
 /** A host or wildcard that an app serves over HTTPS. */

@@ -1,8 +1,8 @@
-import { tlsSitesOf } from '../../app/entrances/record-traits.ts';
 import { type AppRecord, type NamedRecord, siteUrls } from '../../app/record.ts';
 import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { serviceCheckUrls } from '../../consul/registration.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
+import { tlsSitesOf } from '../../render/caddyfile/site-traits.ts';
 import { wildcardFor } from '../../render/wildcards.ts';
 
 /** Limits the cost of an app with many domains, and the size of its gossip entry. */

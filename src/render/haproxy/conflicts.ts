@@ -1,4 +1,4 @@
-import { readHaproxy } from './definition.ts';
+import { readHaproxy } from './checks.ts';
 import { compareCodeUnits, hostsOfDomains } from './domains.ts';
 import { parseBindPorts } from './line.ts';
 import {

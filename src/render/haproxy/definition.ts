@@ -84,13 +84,13 @@ interface ReleaseOptions {
  * @throws CoveyError `invalid`, listing each faulty path and its error
  */
 export function parseHaproxy(source: string, { isOld }: ReleaseOptions = {}): ServiceHaproxy {
-  const declared = readPart(parseYamlVariable('HAPROXY', source), 'app');
+  const declared = readHaproxyPart(parseYamlVariable('HAPROXY', source), 'app');
   if (isOld) return declared;
   const { part: normalized, faults } = validateHaproxyPart(declared, 'app', false);
   if (faults.length > 0) throw new HaproxyFaultsError(faults);
   // Parse again, because removing quotes can reveal an error, such as a condition that is always
   // true.
-  return readPart(normalized, 'app');
+  return readHaproxyPart(normalized, 'app');
 }
 
 /**
@@ -101,7 +101,7 @@ export function haproxyViolations(definition: HaproxyDefinition, owner: HaproxyO
   return validateHaproxyPart(definition, owner, true).faults.map((fault) => `HAPROXY ${fault}`);
 }
 
-function readPart(value: unknown, owner: HaproxyOwner): ServiceHaproxy {
+export function readHaproxyPart(value: unknown, owner: HaproxyOwner): ServiceHaproxy {
   const parsed = part.safeParse(value ?? {});
   if (!parsed.success) {
     throw new HaproxyFaultsError(
@@ -144,23 +144,6 @@ export class HaproxyFaultsError extends CoveyError {
 }
 
 /**
- * Reads the `haproxy` object of a record or swarm key. It does not apply the allowlist, because the
- * record may be older than that (see `haproxyViolations`).
- * @throws CoveyError `invalid` like `parseHaproxy`, and if a frontend is incomplete or a backend
- * has no `ct`
- */
-export function readHaproxy(value: unknown, owner: HaproxyOwner = 'app'): HaproxyDefinition {
-  const definition = requireComplete(readPart(value, owner));
-  const faults = Object.entries(definition).flatMap(([key, { backends }]) =>
-    backends.flatMap(({ ct }, index) =>
-      ct === undefined ? [`${key}.backends.${index}.ct: is required`] : [],
-    ),
-  );
-  if (faults.length > 0) throw new HaproxyFaultsError(faults);
-  return definition;
-}
-
-/**
  * Merges the parts of an app's services into one definition, and sets `ct` to each service's
  * container. If several services configure the same frontend, their entries are joined in order,
  * without duplicates.
@@ -182,7 +165,7 @@ export function mergeHaproxy(
       };
     }
   }
-  const definition = requireComplete(merged);
+  const definition = requireCompleteFrontends(merged);
   const { faults } = isOld ? { faults: [] } : validateHaproxyPart(definition, 'app', true);
   if (faults.length > 0) throw new HaproxyFaultsError(faults);
   return definition;
@@ -217,7 +200,7 @@ function unique<T>(items: readonly T[]): T[] {
   return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }
 
-function requireComplete(merged: ServiceHaproxy): HaproxyDefinition {
+export function requireCompleteFrontends(merged: ServiceHaproxy): HaproxyDefinition {
   const definition: Record<string, HaproxyEntry> = {};
   for (const [key, { frontend: partial, backends }] of Object.entries(merged)) {
     if (isBuiltInFrontend(key)) {

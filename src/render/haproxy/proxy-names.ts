@@ -1,6 +1,6 @@
 // The names under which HAProxy lists an app's frontends and backends. An invalid HAPROXY has none.
 import { unlessInvalid } from '../../lib/errors.ts';
-import { readHaproxy } from './definition.ts';
+import { readHaproxy } from './checks.ts';
 import { boundPortRanges, entryListensOn, portScopeOf } from './port-scope.ts';
 import { backendName, frontendName, type HaproxyDefinition } from './sections.ts';
 

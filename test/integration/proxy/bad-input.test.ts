@@ -1,8 +1,8 @@
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { renderCaddy } from '../../../src/render/caddy.ts';
+import { readHaproxy } from '../../../src/render/haproxy/checks.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
-import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import {
   badInputs,

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import type { HaproxyConfigPart } from '../../../src/proxy/swarm.ts';
-import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
+import { readHaproxy } from '../../../src/render/haproxy/checks.ts';
 
 let directory: string;
 beforeEach(async () => {

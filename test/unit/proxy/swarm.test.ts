@@ -7,8 +7,8 @@ import {
   resolveSwarmKeys,
   withoutConflictingKeys,
 } from '../../../src/proxy/swarm.ts';
+import { readHaproxy } from '../../../src/render/haproxy/checks.ts';
 import type { HaproxyApp } from '../../../src/render/haproxy/config.ts';
-import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 
 const tcp = (name: string, port: number, backend = name) => ({
   [name]: {

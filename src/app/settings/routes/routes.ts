@@ -1,9 +1,9 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import { siteHostsIn } from '../../../render/caddyfile/site-traits.ts';
 import type { ProjectModel } from '../../compose/model.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
-import { siteHostsIn } from '../../entrances/text-routes.ts';
 import { joinProxyNetwork } from '../../proxy-networks.ts';
 import type { SettingsContext } from '../context.ts';
 import { domainAddress } from '../domain.ts';

@@ -1,8 +1,12 @@
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
+import {
+  isStandaloneCaddyfile,
+  siteHostsIn,
+  upstreamHostsIn,
+} from '../../../render/caddyfile/site-traits.ts';
 import type { ProjectModel, ProjectService } from '../../compose/model.ts';
 import { ROUTE_VARIABLES, type RouteVariable } from '../../definition/service-routes.ts';
-import { isStandaloneCaddyfile, siteHostsIn, upstreamHostsIn } from '../../entrances/text-routes.ts';
 import { isOnClusterNetwork } from '../../proxy-networks.ts';
 import { joinedText, startedServices } from './services.ts';
 

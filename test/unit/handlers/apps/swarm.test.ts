@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import { assertNoSwarmConflicts, loadSwarmClaims } from '../../../../src/engine/claims/conflicts.ts';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import type { ProxyClaimant } from '../../../../src/render/haproxy/conflicts.ts';
-import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 
 const tcp = (port: number) => ({
   x: { frontend: { mode: 'tcp', bind: [`*:${port}`] }, backends: [{ port: 22, peer_port: 22, ct: 'c' }] },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { bindsForIPv6 } from '../../../../src/render/haproxy/binds.ts';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import { renderHaproxy, renderHaproxyApp } from '../../../../src/render/haproxy/config.ts';
-import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { forwardedForRules } from '../../../../src/render/haproxy/frame.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 import { app, members, sections, ssh } from './apps.ts';

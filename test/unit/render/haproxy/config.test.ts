@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import { renderHaproxy, renderHaproxyApp } from '../../../../src/render/haproxy/config.ts';
-import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { app, members, OUTAGE_ERRORS, ssh } from './apps.ts';
 
 describe('haproxy.cfg', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import { findProxyConflicts } from '../../../../src/render/haproxy/conflicts.ts';
-import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { nodeBackend, renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { app, ssh } from './apps.ts';
 

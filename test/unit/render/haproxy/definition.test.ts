@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { mergeHaproxy, parseHaproxy, readHaproxy } from '../../../../src/render/haproxy/definition.ts';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
+import { mergeHaproxy, parseHaproxy } from '../../../../src/render/haproxy/definition.ts';
 
 const ssh = `{
   "ssh-config-name": {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import { renderHaproxyApp } from '../../../../src/render/haproxy/config.ts';
-import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import type { HoldGateState } from '../../../../src/render/haproxy/hold.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
-import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 import { app, members, ssh } from './apps.ts';
 

@@ -1,11 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
 import {
   type HaproxyApp,
   renderHaproxy,
   renderHaproxyApp,
   renderHaproxySwarm,
 } from '../../../../src/render/haproxy/config.ts';
-import { mergeHaproxy, parseHaproxy, readHaproxy } from '../../../../src/render/haproxy/definition.ts';
+import { mergeHaproxy, parseHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { backendName } from '../../../../src/render/haproxy/sections.ts';
 import { app, members, sections, ssh } from './apps.ts';

@@ -1,11 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import {
-  haproxyViolations,
-  mergeHaproxy,
-  parseHaproxy,
-  readHaproxy,
-} from '../../../../src/render/haproxy/definition.ts';
+import { readHaproxy } from '../../../../src/render/haproxy/checks.ts';
+import { haproxyViolations, mergeHaproxy, parseHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import type { HaproxyBackend } from '../../../../src/render/haproxy/sections.ts';
 import { splitHaproxyWords } from '../../../../src/render/haproxy/words.ts';
 import { forbiddenLines } from './forbidden-lines.ts';

@@ -4,13 +4,13 @@ import { parseProjectModel } from '../../../../../src/app/compose/model.ts';
 import { describeRelease } from '../../../../../src/app/definition/describe.ts';
 import { portsOf } from '../../../../../src/app/definition/host-needs.ts';
 import { withStoredRoutes } from '../../../../../src/app/entrances/record-routes.ts';
-import { indexesOfSitesNeeding } from '../../../../../src/app/entrances/record-traits.ts';
 import { upstreamsOf } from '../../../../../src/app/entrances/upstreams.ts';
 import type { PolicyScope } from '../../../../../src/app/tenant/rule.ts';
 import { routeFaults } from '../../../../../src/app/tenant/sites.ts';
 import { toPreviewModel } from '../../../../../src/docker/compose/preview.ts';
 import { PREVIEW_NOTES } from '../../../../../src/docker/preview/model.ts';
 import { readWarnings } from '../../../../../src/lib/warnings.ts';
+import { indexesOfSitesNeeding } from '../../../../../src/render/caddyfile/site-traits.ts';
 import { APP_ROOT, type RoutedAppOptions, routeApp, VOLUME_DRIVER } from '../../../../support/routed-app.ts';
 
 const host = 'home.example.com';
