@@ -68,6 +68,7 @@ export const STATUS_REASONS = {
   'durable-writes-suspended': error('replica'),
   'slave-lost': error('replica'),
   'replica-missing': error('replica'),
+  'unprotected-writes': error('data'),
   'discarded-writes': error('snapshot'),
   'failover-blocked': error('failover'),
   'failover-waiting': error('failover'),

@@ -49,6 +49,8 @@ export interface FailoverSituation {
   lacksPromise?: boolean;
   /** The app is stopped, and a replica is from before the stop. */
   missesStop?: boolean;
+  /** The files that an unconverted app has written into its release directory. */
+  unprotectedWrites?: readonly string[];
   /**
    * The age of each volume's replica on this node at the master's last renewal, after which the app
    * has stopped writing. It is null if there is no replica, and `unknown` if it could only be derived
@@ -96,6 +98,8 @@ export function decideFailover(situation: FailoverSituation): FailoverDecision {
     return refuse(`an unfinished operation may have left the app running on ${unfinishedOn}`);
   if (situation.mayHaveWrongData)
     return refuse("an unfinished operation may have left a replica that does not match the app's release");
+  if (situation.unprotectedWrites?.length)
+    return refuse(`only ${master} has the data in ${situation.unprotectedWrites.join(', ')}`);
   const problems = replicaProblems(situation);
   if (problems.length > 0) return refuse(problems.join('; '));
   if (situation.lacksPromise) return refuse(UNPROMISED_REPLICA);

@@ -124,6 +124,16 @@ const standbyFact = z.object({ app: z.string(), cause: errorText, fix: errorText
 /** An app that the node's lease has frozen, or has killed and not started again. */
 const pausedFact = z.object({ app: z.string(), isKilled: z.boolean() });
 
+const writtenPaths = z.array(truncatedTo(MAX_PATH_CHARS));
+
+/** The files that an unconverted app has written into its running release. Peers of 0.5.0 require `replaced`. */
+const writesFact = z.object({
+  app: z.string(),
+  deployId: z.string(),
+  paths: writtenPaths,
+  replaced: writtenPaths,
+});
+
 /** The directories in `.written` that have files of an app. `count` includes those that are not listed. */
 const savedFact = z.object({
   app: z.string(),
@@ -218,6 +228,7 @@ export const factSchemas = {
   lacking: missingReleaseFact,
   standby: standbyFact,
   paused: pausedFact,
+  writes: writesFact,
   saved: savedFact,
   finding: findingFact,
   certificate: certificateFact,

@@ -24,6 +24,7 @@ function parseFacts({ entries }: NodeState) {
     lacking: all('lacking'),
     standby: all('standby'),
     pausedApps: all('paused'),
+    writes: all('writes'),
     saved: all('saved'),
     findings: all('finding'),
     faultyCertificates: all('certificate'),

@@ -21,6 +21,7 @@ import {
   volumeOn,
 } from '../../cluster/node-reports.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
+import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -76,6 +77,7 @@ export function failoverSituationOf(
     missesStop: replicas.some(
       ({ age }) => typeof age === 'number' && now - age + CLOCK_TOLERANCE_MS < stoppedAt,
     ),
+    unprotectedWrites: reportedWritesOf(memory.nodes(), { name, record }),
     volumes: replicas.map(({ volume, age }) => ({
       volume,
       age: typeof age === 'number' ? Math.max(0, age - (lease?.silentFor ?? 0)) : age,

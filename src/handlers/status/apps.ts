@@ -11,6 +11,7 @@ import { ifAvailable } from '../../cluster/memory.ts';
 import { appSizes } from '../../cluster/placement/cluster-nodes.ts';
 import { sharingAppsOf } from '../../cluster/placement/sharing-apps.ts';
 import { type AppRecords, appNotFoundError, type ExistingRecord, recordsOf } from '../../cluster/records.ts';
+import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import { balancedRows, quorumRows } from '../../cluster/services.ts';
 import { type StatusReason, statusProblem } from '../../cluster/status-reasons.ts';
 import { parseLockHolder } from '../../consul/lock-holder.ts';
@@ -104,7 +105,7 @@ function appRows(
     ...stopFieldsOf(record),
     generation: index,
     error: '',
-    unreplicated: unreplicatedDataOf(record),
+    unreplicated: [...unreplicatedDataOf(record), ...reportedWritesOf(health?.nodes ?? [], { name, record })],
     owner: record.owner ?? '',
     ...(record.owner && { allowedNodes: [...allowedNodes(record.owner)] }),
     size: sizes.get(name),

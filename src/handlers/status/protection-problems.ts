@@ -2,8 +2,10 @@ import { protectionGoalOf } from '../../app/protection-goal.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { currentReportOf, memberStateOf, nodeReportOf, volumeOn } from '../../cluster/node-reports.ts';
 import { nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
+import { reportedWritesOf } from '../../cluster/release-writes.ts';
 import { standbyObstacleOf } from '../../cluster/standby-obstacles.ts';
 import { statusProblem } from '../../cluster/status-reasons.ts';
+import { unprotectedWritesTexts } from '../../docker/release-writes.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { NodeCandidate } from '../../placement/candidates.ts';
 import { chooseSlave } from '../../placement/choose-nodes.ts';
@@ -73,6 +75,13 @@ function blockedFailoverProblems(
   const { app, master, slave, failover, reason } = risk;
   if (failover === 'automatic' || protectionGoalOf(record).failover !== 'automatic') return [];
   const isMasterAlive = memberStateOf(members, master) === 'alive';
+  const written = isMasterAlive ? reportedWritesOf(nodes, { name: app, record }) : [];
+  // This kind of problem does not hold up a rolling upgrade, which has to finish before the fix works.
+  if (written.length > 0) {
+    const { message, fix } = unprotectedWritesTexts(app, written);
+    const blocked = `${message} It does not fail over automatically.`;
+    return [statusProblem('unprotected-writes', { app, node: master, message: blocked, fix })];
+  }
   const obstacle = standbyObstacleOf(nodes, { name: app, record });
   const isPending = !obstacle && isSettling && isMasterAlive && hasLeader !== false;
   return [

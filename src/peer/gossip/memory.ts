@@ -109,6 +109,7 @@ export function createClusterMemory(deps: {
       tenants: (facts?.tenants ?? []).map((disk) => ({ node: name, ...disk })),
       load: facts?.load ?? null,
       reach: facts?.reach ?? [],
+      ...(facts?.writes.length && { writes: facts.writes }),
       ...(facts?.saved.length && { saved: facts.saved }),
       ...(facts?.standby.length && { standbyObstacles: facts.standby }),
       ...(facts?.fault && { fault: facts.fault.part }),

@@ -1,6 +1,6 @@
-import { userSettingsOf } from '../../../app/model.ts';
 import { deployDirectory, type NamedRecord } from '../../../app/record.ts';
 import { isFilesystemPath, isHostPath } from '../../../app/settings/data/mount-paths.ts';
+import { reportedWritesOf, writesIntoRelease } from '../../../cluster/release-writes.ts';
 import { unprotectedWritesError, unprotectedWritesTexts } from '../../../docker/release-writes.ts';
 import { writesResult } from '../../../engine/actions/writes.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
@@ -26,13 +26,22 @@ interface Replacement {
  * @throws CoveyError `refused`, with the reason `unprotected-writes`
  */
 export async function guardReleaseWrites(
-  { deployRoot }: Pick<DeployDeps, 'deployRoot'>,
+  { deployRoot, memory }: Pick<DeployDeps, 'deployRoot' | 'memory'>,
   { operation, existing, input }: Replacement,
 ): Promise<WritesFinding> {
-  if (existing === undefined || input?.data.from === 'replicas') return {};
+  if (existing === undefined) return {};
   const { name, record } = existing;
-  const settings = userSettingsOf(record);
-  if (!settings || settings.whole_mounts || record.trial || record.importing) return {};
+  if (!writesIntoRelease(record)) return {};
+  function accept(paths: readonly string[]): WritesFinding {
+    if (paths.length === 0) return {};
+    // With `refusesDataRisks`, the warning leads to a refusal that lists all risks.
+    if (!operation.dryRun && !operation.discardsWrites && !operation.refusesDataRisks)
+      throw unprotectedWritesError(name, paths);
+    const { message, fix } = unprotectedWritesTexts(name, paths);
+    const saved = `${message} The files stay on ${record.master}, in ${deployRoot}/.written.`;
+    return { warning: createWarning('unprotected-writes', { node: record.master, message: saved, fix }) };
+  }
+  if (input?.data.from === 'replicas') return accept(reportedWritesOf(memory.nodes(), existing));
   const except = input ? [...copiedPathsOf(input), ...(input.release.summary?.disposablePaths ?? [])] : [];
   const services = input && serviceChangesOf(input);
   const kept = services?.flatMap(({ service, change }) => (change === 'kept' ? [service] : []));
@@ -49,16 +58,5 @@ export async function guardReleaseWrites(
     return operation.discardsWrites
       ? {}
       : { recheck: { node: record.master, action: { ...action, rejectsFor: name } } };
-  // With `refusesDataRisks`, the warning leads to a refusal that lists all risks.
-  if (!operation.dryRun && !operation.discardsWrites && !operation.refusesDataRisks)
-    throw unprotectedWritesError(name, writes.paths);
-  const { message, fix } = unprotectedWritesTexts(name, writes.paths);
-  const saved = `The files stay on ${record.master}, in ${deployRoot}/.written.`;
-  return {
-    warning: createWarning('unprotected-writes', {
-      node: record.master,
-      message: `${message} ${saved}`,
-      fix,
-    }),
-  };
+  return accept(writes.paths);
 }

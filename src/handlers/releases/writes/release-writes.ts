@@ -1,6 +1,7 @@
-import { userSettingsOf } from '../../../app/model.ts';
 import type { NamedRecord } from '../../../app/record.ts';
+import { writesIntoRelease } from '../../../cluster/release-writes.ts';
 import { statusProblem } from '../../../cluster/status-reasons.ts';
+import { recordedAppsIn } from '../../../cluster/view.ts';
 import { prepareMountedFiles } from '../../../docker/data-file-links.ts';
 import type { NodeStatus } from '../../../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../../../lib/problem.ts';
@@ -9,8 +10,11 @@ import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { Core, Feature, ProblemSource } from '../../feature.ts';
 import { createReplacedFileCopier } from './replaced-file-copier.ts';
 import { listSavedFiles } from './saved-files.ts';
+import { listUnconvertedWrites } from './unconverted-writes.ts';
 
 const POLL_INTERVAL_MS = 5_000;
+/** A search reads every directory that the apps mount. */
+const SEARCH_INTERVAL_MS = 15_000;
 
 /** Reports the apps that can still write into their releases, and the files that were saved from removed ones. */
 export const releaseWriteProblems: ProblemSource = ({ apps, nodes }) =>
@@ -29,8 +33,16 @@ export function createReleaseWrites({ cluster, docker, gossip, store, watched }:
   });
   const onError = ({ message }: Error) => logger.warn(`Cannot check the release directories: ${message}`);
   const publishSaved = async () => gossip.publish('saved', await listSavedFiles(deployRoot));
+  async function publishWrites(signal: AbortSignal): Promise<void> {
+    const apps = recordedAppsIn(watched.view.get() ?? { apps: [] }).filter(
+      ({ record }) => record.master === node,
+    );
+    gossip.publish('writes', await listUnconvertedWrites(deployRoot, apps, signal));
+  }
   return {
     tasks: {
+      'release writes': (signal) =>
+        poll(() => publishWrites(signal), { intervalMs: SEARCH_INTERVAL_MS, onError }, signal),
       'saved files': (signal) => poll(publishSaved, { intervalMs: POLL_INTERVAL_MS, onError }, signal),
       'replaced data files': (signal) =>
         poll(copier.copyAll, { intervalMs: POLL_INTERVAL_MS, onError }, signal),
@@ -45,8 +57,7 @@ export function createReleaseWrites({ cluster, docker, gossip, store, watched }:
 }
 
 function unconvertedNotices({ name: app, record }: NamedRecord): Problem[] {
-  const settings = userSettingsOf(record);
-  if (!settings || settings.whole_mounts || record.owner || record.trial || record.importing) return [];
+  if (!writesIntoRelease(record) || record.owner) return [];
   return [
     statusProblem('release-writes', {
       app,

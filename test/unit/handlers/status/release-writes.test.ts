@@ -36,3 +36,12 @@ it('files that were saved from earlier releases are listed, even for a destroyed
   expect(identities(details)).toEqual(['written-files old n1']);
   expect(details?.[0]?.fix).toContain('`rm -r /deploy/.written/old-1`');
 });
+
+it('files in the release of an unconverted app make its failover manual, but do not block an upgrade', async () => {
+  const writes = [{ app: 'shop', deployId: '1', paths: ['./app.db'] }];
+  const { details, risks } = await statusWith({ writes }, { settings: {} });
+  expect(details).toContainEqual(expect.objectContaining({ kind: 'data', reason: 'unprotected-writes' }));
+  expect(details?.map(({ kind }) => kind)).not.toContain('failover');
+  expect(risks).toMatchObject([{ failover: 'manual' }]);
+  expect((await statusWith({ writes })).risks).toMatchObject([{ failover: 'automatic' }]);
+});
