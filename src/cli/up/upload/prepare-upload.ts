@@ -3,6 +3,7 @@ import { UPLOAD_MANIFEST_FILE } from '../../../app/settings/upload-manifest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import type { Problem } from '../../../lib/problem.ts';
+import { yieldToEventLoop } from '../../../lib/sleep.ts';
 import {
   commitOfLeaves,
   objectOf,
@@ -21,8 +22,8 @@ import { type SourceScan, scanSource } from './scan.ts';
 import { createUploadSelector, type LeftOutPaths } from './selection.ts';
 import { copiedEnvFileWarnings, uploadWarnings } from './upload-warnings.ts';
 
-/** The number of files that are read at the same time. */
-const HASH_BATCH_SIZE = 16;
+/** Files are read synchronously, so signals and timers are handled only between batches. */
+const HASH_BATCH_SIZE = 256;
 
 /** A validated directory, as a git commit that depends only on its content. */
 export interface PreparedUpload {
@@ -52,9 +53,9 @@ export async function prepareUpload(
   const { root, scan, leftOut, needs } = await scanUpload(directory, paths, signal, limits);
   const files = scan.entries.filter(({ stats }) => !stats.isDirectory());
   const leaves: TreeLeaf[] = [];
-  for (let from = 0; from < files.length; from += HASH_BATCH_SIZE) {
-    const batch = files.slice(from, from + HASH_BATCH_SIZE);
-    leaves.push(...(await Promise.all(batch.map((entry) => leafOf(root, entry, signal)))));
+  for (const entry of files) {
+    leaves.push(await leafOf(root, entry, signal));
+    if (leaves.length % HASH_BATCH_SIZE === 0) await yieldToEventLoop();
   }
   const code = leaves.filter((_, index) => !files[index]?.isData).map(({ path, blob }) => [path, blob.id]);
   const manifest = manifestOf(scan.entries, {

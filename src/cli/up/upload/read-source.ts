@@ -1,7 +1,8 @@
-import { constants, type Stats } from 'node:fs';
-import { open, readFile, stat } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { readFile, stat } from 'node:fs/promises';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { hasCode } from '../../../lib/files.ts';
+import { yieldToEventLoop } from '../../../lib/sleep.ts';
 import { type BytePath, displayPath, pathOnDisk } from './byte-path.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -50,7 +51,8 @@ export async function readSourceText(root: string, path: BytePath): Promise<stri
 }
 
 /**
- * Yields the content of a regular file.
+ * Yields the content of a regular file. For a small file, calls through the thread pool would take ten times
+ * as long as these synchronous ones.
  * @throws CoveyError if the file is unreadable, or has changed since the scan
  */
 export async function* readSourceFile(
@@ -60,18 +62,20 @@ export async function* readSourceFile(
   try {
     // The path may have become a link or a FIFO since the scan.
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-    const handle = await open(pathOnDisk(root, path), flags);
+    const file = openSync(pathOnDisk(root, path), flags);
     try {
       for (let left = stats.size; left > 0;) {
-        const { buffer, bytesRead } = await handle.read(Buffer.allocUnsafe(Math.min(left, CHUNK_BYTES)));
+        const buffer = Buffer.allocUnsafe(Math.min(left, CHUNK_BYTES));
+        const bytesRead = readSync(file, buffer);
         if (bytesRead === 0) throw sourceChangedError(path);
         left -= bytesRead;
         yield buffer.subarray(0, bytesRead);
+        if (left > 0) await yieldToEventLoop();
       }
-      const { size, mtimeMs } = await handle.stat();
+      const { size, mtimeMs } = fstatSync(file);
       if (size !== stats.size || mtimeMs !== stats.mtimeMs) throw sourceChangedError(path);
     } finally {
-      await handle.close();
+      closeSync(file);
     }
   } catch (thrown) {
     throw sourceReadError(path, thrown);

@@ -1,4 +1,5 @@
-import { lstat, readdir, readlink } from 'node:fs/promises';
+import { lstatSync, type Stats } from 'node:fs';
+import { readdir, readlink } from 'node:fs/promises';
 import { CoveyError } from '../../../lib/errors.ts';
 import { type BytePath, childPath, displayPath, lastSegment, pathOnDisk } from './byte-path.ts';
 import { bytesOfEntry, type UploadLimits, uploadTooLargeError } from './limits.ts';
@@ -48,7 +49,7 @@ export async function scanSource(
     for (const name of names.sort()) {
       signal.throwIfAborted();
       const path = childPath(directory, name);
-      const stats = await reading(path, lstat(pathOnDisk(root, path)));
+      const stats = statsOf(root, path);
       const selected = selection.select(scope, path, stats.isDirectory());
       if (selected === undefined) continue;
       const entry: SourceEntry = { path, stats, isData: selected.isData };
@@ -72,6 +73,15 @@ export async function scanSource(
   if (bytes > limits.bytes || entries.length > limits.entries)
     throw uploadTooLargeError(entries, limits, true);
   return { entries, special };
+}
+
+/** A call through the thread pool would take ten times as long. */
+function statsOf(root: string, path: BytePath): Stats {
+  try {
+    return lstatSync(pathOnDisk(root, path));
+  } catch (thrown) {
+    throw sourceReadError(path, thrown);
+  }
 }
 
 const reading = <T>(path: BytePath, call: Promise<T>): Promise<T> =>
