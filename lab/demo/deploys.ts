@@ -83,16 +83,19 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
     return `GET https://${SITE}/ through node2: 200, with the new title and the old note`;
   });
 
-  await runStep('Try to deploy a broken release', async () => {
+  await runStep('Try to deploy a release that stores a note and then crashes', async () => {
     const before = await appListing();
-    const [good, broken] = ['import json', 'import json_that_does_not_exist'] as const;
+    const note = 'Stored by the broken release';
+    const good = 'query(SCHEMA)';
+    const broken = `query("INSERT INTO notes (text) VALUES (%s)", "${note}"); sys.exit("This release is broken.")`;
     await editCode(book, good, broken);
     const { exitCode } = await coveyUp(book);
     expect(exitCode !== 0, 'the broken deploy to fail');
     expect((await appListing()) === before, "the app's record to be unchanged");
+    book.notes.push(note);
     await expectNotes('node2', book.notes);
     await editCode(book, broken, good);
-    return `The deploy failed with exit status ${exitCode}. The previous release runs again, on the current data.`;
+    return `The deploy failed with exit status ${exitCode}. The previous release runs again, and has that note: a started service may have confirmed it, so the undo keeps it.`;
   });
 }
 
