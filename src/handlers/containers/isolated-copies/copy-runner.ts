@@ -160,21 +160,21 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
       deps.linkTargets.find,
     );
     // The secret files of each copy must exist until the last one has responded.
-    const check = targets.reduceRight<() => Promise<CheckedCopy>>(
-      (next, member) => () =>
+    const check = targets.reduceRight<(lacking: readonly string[]) => Promise<CheckedCopy>>(
+      (next, member) => (lacking) =>
         secrets.withTempDirectory(member.project, async (memory, put) => {
           const workspace = { directory: join(linkedDir, member.project), memory, put };
           const target = deps.linkTargets.sourceOf(member.app, source);
-          await startLinkedCopy(
+          const own = await startLinkedCopy(
             { ...deps, health },
             { member, source: target, ...workspace },
             { signal, report },
           );
-          return await next();
+          return await next([...lacking, ...own]);
         }),
-      () => checkLoadedCopy(source, contents, { main, put }, { signal, report }),
+      (targetsLack) => checkLoadedCopy(source, contents, { main, put, targetsLack }, { signal, report }),
     );
-    const checked = await check();
+    const checked = await check([]);
     const linked = targets.map(({ app }) => app.name).join(', ');
     return linked === '' ? checked : { ...checked, found: `${checked.found}; with a copy of ${linked}` };
   }
@@ -182,7 +182,7 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
   async function checkLoadedCopy(
     source: CopySource,
     contents: CopyContents,
-    { main, put }: { main: CopyMember; put: WriteSecret },
+    { main, put, targetsLack }: { main: CopyMember; put: WriteSecret; targetsLack: readonly string[] },
     { signal, report }: CopyOptions,
   ): Promise<CheckedCopy> {
     const { releaseDir, warnings, lacking, allowedHosts, redact } = await prepareCopy(
@@ -239,8 +239,9 @@ export function createCopyRunner(deps: CopyRunnerDeps): CopyRunner {
         ? `Containers named ${COPY_PROJECT}-* belong to the isolated copy that the ${source.term} started. `
         : '';
       const hint = naming + source.hints.response;
-      if (lacking.length === 0) throw new CoveyError(code, redact(message), { hint });
-      const difference = `The copy ran without ${lacking.join(', ')}, which may be why it failed.`;
+      const missing = [...lacking, ...targetsLack];
+      if (missing.length === 0) throw new CoveyError(code, redact(message), { hint });
+      const difference = `The copy ran without ${missing.join(', ')}, which may be why it failed.`;
       throw new CoveyError(code, redact(`${difference} ${message}`), { hint, reason: 'copy-differs' });
     }
   }

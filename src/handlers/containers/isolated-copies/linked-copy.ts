@@ -27,14 +27,14 @@ interface LinkedCopy {
 }
 
 /**
- * Starts the copy of a link's target, and waits until it is ready.
+ * Starts the copy of a link's target, and waits until it is ready. Returns the parts that it runs without.
  * Errors: those of its source; `failed` with the reason `copy-differs` if it does not start.
  */
 export async function startLinkedCopy(
   deps: LinkedCopyDeps,
   { member, source, directory, memory, put }: LinkedCopy,
   { signal, report }: CopyOptions,
-): Promise<void> {
+): Promise<string[]> {
   const { app, term } = source;
   const { project } = member;
   let redact = (text: string) => text;
@@ -50,6 +50,7 @@ export async function startLinkedCopy(
     await startRelease(deps, { folder: prepared.releaseDir, project, managesTraffic }, { signal });
     const sites = copyUpstreamsOf(contents, project);
     await waitUntilUp(deps, { project, sites, managesTraffic }, { signal, report: () => {} }, project);
+    return prepared.lacking.map((part) => `${part} in the linked app ${app}`);
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'failed') throw thrown;
