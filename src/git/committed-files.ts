@@ -2,6 +2,7 @@ import { lstat, mkdir, realpath, rm, rmdir, unlink, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isUploadCommit } from '../app/settings/upload-commit.ts';
+import { mapInBatches } from '../lib/batches.ts';
 import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
 import { ignoreCode } from '../lib/errors.ts';
 import { hasCode, ignoreMissing, pathExists, readIfExists, withTemporaryDirectory } from '../lib/files.ts';
@@ -12,9 +13,6 @@ import { objectFormatFlag } from './names.ts';
 
 /** Disables all conversions: a commit may contain files that its own attributes would convert. */
 export const RAW_ATTRIBUTES = '* -text -ident -filter -working-tree-encoding\n';
-
-/** Removing files one at a time takes several times as long. */
-const REMOVE_BATCH_SIZE = 500;
 
 /** The comparison reads all files, which may be many gigabytes. */
 const COMPARE_TIMEOUT_MS = 30 * 60_000;
@@ -69,8 +67,7 @@ export async function removeCommittedFiles(
   );
   // All files are also kept if the repository is damaged.
   if (found === undefined) return false;
-  for (let from = 0; from < found.length; from += REMOVE_BATCH_SIZE)
-    await Promise.all(found.slice(from, from + REMOVE_BATCH_SIZE).map(remove));
+  await mapInBatches(found, remove);
   const dirs = new Set<string>();
   for (const file of found) {
     for (let at = path.dirname(file); at !== asBytes(dir); at = path.dirname(at)) dirs.add(at);

@@ -6,6 +6,7 @@ import {
   type UploadManifest,
   uploadManifestSchema,
 } from '../app/settings/upload-manifest.ts';
+import { mapInBatches } from '../lib/batches.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
 
@@ -51,12 +52,17 @@ export async function applyUploadManifest(dir: string): Promise<void> {
     const relative = `/${validatedPath(entry)}`;
     const isDirectory = entry.kind === 'directory';
     await ensureDirectory(isDirectory ? relative : relative.slice(0, relative.lastIndexOf('/')));
-    if (!isDirectory && !(await ifExists(lstat(onDisk(relative))))?.isFile())
-      throw invalidManifestError(`${JSON.stringify(entry.path)} is not a file`);
     changes.push([onDisk(relative), entry]);
   }
+  const files = changes.filter(([, { kind }]) => kind === 'file');
+  await mapInBatches(files, async ([file, entry]) => {
+    if (!(await ifExists(lstat(file)))?.isFile())
+      throw invalidManifestError(`${JSON.stringify(entry.path)} is not a file`);
+  });
   // Change the content before its directory, which may become inaccessible.
-  for (const [file, entry] of changes.reverse()) await applyEntry(file, entry);
+  await mapInBatches(files, ([file, entry]) => applyEntry(file, entry));
+  for (const [file, entry] of changes.reverse())
+    if (entry.kind === 'directory') await applyEntry(file, entry);
   // A private root would lock out the other users of a container.
   if (root) await applyEntry(onDisk(''), { ...root, path: '', kind: 'directory', mode: root.mode | 0o755 });
 }

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import type { SourceFile } from '../../../app/settings/context.ts';
 import { mayBeDatabase } from '../../../app/settings/data/classify.ts';
 import type { DataFileFormat } from '../../../app/settings/settings.ts';
+import { mapInBatches } from '../../../lib/batches.ts';
 import { hasCode } from '../../../lib/files.ts';
 
 /** A deploy recognizes a database beyond these limits when it would replace it. */
@@ -74,10 +75,8 @@ export async function listSourceFiles(directory: string, named: readonly string[
   }
   for (const path of named)
     if ((await lstat(posix.join(directory, path)).catch(ignoreUnreadable))?.isFile()) paths.add(path);
-  const files: SourceFile[] = [];
-  for (const path of paths) {
+  return mapInBatches([...paths], async (path) => {
     const format = mayBeDatabase(path) ? await readDatabaseFormat(posix.join(directory, path)) : undefined;
-    files.push({ path, ...(format && { format }) });
-  }
-  return files;
+    return { path, ...(format && { format }) };
+  });
 }
