@@ -72,7 +72,8 @@ const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/|import/)';
 const ROUTE_PARSERS = ['^src/render/caddyfile/', '^src/render/haproxy/(binds|definition|describe)[.]ts$'];
 
 /** Those among them that only validate a text, change it or report its traits. Every layer may use them. */
-const ROUTE_TEXT_TOOLS = '^src/render/caddyfile/(confinement|problems|site-traits|transform)[.]ts$';
+const ROUTE_TEXT_TOOLS =
+  '^src/render/caddyfile/(confinement|host-upstreams|problems|site-traits|transform)[.]ts$';
 
 /** The part of the list of entrances that turns the texts into routes. */
 const ROUTE_READER = '^src/app/entrances/text-routes[.]ts$';

@@ -34,10 +34,10 @@ export function createReleaseWrites({ cluster, docker, gossip, store, watched }:
   const onError = ({ message }: Error) => logger.warn(`Cannot check the release directories: ${message}`);
   const publishSaved = async () => gossip.publish('saved', await listSavedFiles(deployRoot));
   async function publishWrites(signal: AbortSignal): Promise<void> {
-    const apps = recordedAppsIn(watched.view.get() ?? { apps: [] }).filter(
-      ({ record }) => record.master === node,
-    );
-    gossip.publish('writes', await listUnconvertedWrites(deployRoot, apps, signal));
+    const view = watched.view.get();
+    if (view === undefined) return;
+    const apps = recordedAppsIn(view).filter(({ record }) => record.master === node);
+    gossip.publish('writes', await listUnconvertedWrites(cluster, apps, signal));
   }
   return {
     tasks: {
