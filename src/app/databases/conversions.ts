@@ -36,6 +36,10 @@ export const withMergeTime = (
   ),
 });
 
-/** Returns whether a snapshot with this date (Unix milliseconds) lacks the data of volumes that were merged later. */
-export const isBeforeMerge = ({ conversions }: Converted, volume: string, at: number): boolean =>
-  conversions?.some((each) => each.volume === volume && at <= (each.merged_at ?? -1)) ?? false;
+/** Returns whether a snapshot lacks the data of volumes that were merged later. `at` is in microseconds. */
+export const isBeforeMerge = (
+  { conversions }: Converted,
+  volume: string,
+  { at }: { at: number | null },
+): boolean =>
+  conversions?.some((each) => each.volume === volume && (at ?? 0) / 1000 <= (each.merged_at ?? -1)) ?? false;

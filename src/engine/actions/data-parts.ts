@@ -82,6 +82,10 @@ export const mergeSchema = z.object({
 });
 export type VolumeMerge = z.output<typeof mergeSchema>;
 
+/** The same with a snapshot of the volume `from`, which no longer exists. */
+export const snapshotMergeSchema = mergeSchema.extend({ snapshot: z.string() });
+export type SnapshotMerge = z.output<typeof snapshotMergeSchema>;
+
 /**
  * Copies a volume to its place in another one, which has only a mount point or an outdated copy there.
  * Errors: `refused` if a link or a file is in the way.

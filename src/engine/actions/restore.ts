@@ -7,6 +7,7 @@ import { isVolumeUnchangedSince } from '../../volumes/unchanged.ts';
 import type { MountGuard } from '../guards/mounts.ts';
 import { snapshotsFromStep } from '../results.ts';
 import { removeContainers } from './containers.ts';
+import { mergeVolume, snapshotMergeSchema } from './data-parts.ts';
 import { defineNodeStep, fillSnapshots } from './kind.ts';
 import type { SnapshotSetDeps } from './snapshots.ts';
 import { stopContainers } from './stop-containers.ts';
@@ -42,6 +43,8 @@ export const restoreStep = defineNodeStep({
      * To restore another app's data: volume -> that app's volume, which the step `from` snapshots.
      */
     of: z.object({ from: z.string(), volumes: z.record(z.string(), z.string()) }).optional(),
+    /** Snapshots that replace only a part of a volume, after the others. */
+    merges: z.array(snapshotMergeSchema).optional(),
   }),
   fill: (action, { results }) => {
     const { from, of } = action;
@@ -52,9 +55,13 @@ export const restoreStep = defineNodeStep({
     const pairs = Object.entries(of.volumes).map(([volume, other]) => [volume, sourceSnapshots[other] ?? '']);
     return { ...filled, snapshots: Object.fromEntries(pairs) };
   },
-  run: async (deps: VolumeDeps, { snapshots, kept }, { signal, report }) => {
+  run: async (deps: VolumeDeps, { snapshots, kept, merges = [] }, { signal, report }) => {
     const { store } = deps;
-    await assertVolumesUnused(deps, Object.keys(snapshots), signal);
+    await assertVolumesUnused(
+      deps,
+      [...Object.keys(snapshots), ...merges.map(({ to }) => to.volume)],
+      signal,
+    );
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       const before = kept[volume];
       const isSaved =
@@ -65,6 +72,15 @@ export const restoreStep = defineNodeStep({
       const restored = await store.restore(sourceVolume, snapshot, { to: volume, keep: !isSaved, signal });
       const saved = restored.kept ? `; the previous data is in safety snapshot ${restored.kept}` : '';
       report(`restored volume ${volume} from ${snapshot}${saved}`);
+    }
+    for (const merge of merges) {
+      const { snapshot, to } = merge;
+      await mergeVolume(
+        merge,
+        { from: store.snapshotPath(snapshot), to: store.volumePath(to.volume) },
+        signal,
+      );
+      report(`restored ${to.part} in volume ${to.volume} from ${snapshot}`);
     }
   },
   undo: async (deps, { project, snapshots, present, of }, _result, { signal, report }) => {

@@ -1,5 +1,4 @@
 import type { CommonVolumes } from '../../app/definition/common-volumes.ts';
-import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import { normaliseRepo } from '../../app/identity.ts';
 import { type AppRecord, deployDirectory, type NamedRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
@@ -12,7 +11,7 @@ import { type Action, createPlanBuilder, type Plan, type PlanBuilder } from '../
 import { volumeInUseWarnings } from './cutover.ts';
 import { addHaltAfterScripts, type ReleaseScript } from './release-steps.ts';
 import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
-import { addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
+import { addFinalSnapshots, addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
 
 /** The target app and the source of its new data. The target is in maintenance during a migrate. */
 export interface MigrateInput extends VolumePlanInput {
@@ -140,28 +139,6 @@ function addScripts(steps: PlanBuilder, input: MigrateInput): void {
     const onHost: Action = { kind: 'script', ...scriptFields, newVolumes: [], inherits: true };
     steps.add(master, `run ${script}`, owner ? { kind: 'inside', ...scriptFields } : onHost, suffix);
   }
-}
-
-/**
- * Snapshots and replicates the new data. A failover, a move and a restore start from the newest
- * snapshot, which must not contain the replaced data.
- */
-export function addFinalSnapshots(
-  steps: PlanBuilder,
-  { existing, live }: Pick<MigrateInput, 'existing' | 'live'>,
-  volumes: string[],
-): void {
-  const { master, slave } = existing.record;
-  const from = steps.add(master, 'take a snapshot of each volume', { kind: 'keep', volumes });
-  const replicated = volumes.filter((volume) => replicationIntervalMs(existing.record, volume) > 0);
-  if (slave === null || !live.includes(slave) || replicated.length === 0) return;
-  steps.add(master, `send the snapshots to ${slave}`, {
-    kind: 'send',
-    volumes: replicated,
-    to: slave,
-    rounds: 1,
-    from,
-  });
 }
 
 function migrateWarnings(

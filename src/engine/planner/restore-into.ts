@@ -1,13 +1,13 @@
 import { createPlanBuilder, type Plan } from '../plan.ts';
-import { addFinalSnapshots } from './migrate.ts';
 import {
   addDataReplacement,
   addFetchedSnapshotRemoval,
   addSnapshotFetch,
   type RestoreInput,
+  replacedVolumesOf,
   restoreWarnings,
 } from './restore.ts';
-import { restartSteps } from './snapshot.ts';
+import { addFinalSnapshots, restartSteps } from './snapshot.ts';
 
 interface RestoreIntoInput extends RestoreInput {
   /** The node that has the snapshots. Each choice names the volume that its snapshot replaces. */
@@ -31,11 +31,7 @@ export function planRestoreInto(input: RestoreIntoInput): Plan {
   addDataReplacement(steps, input, input.project, choices);
   app.start();
   steps.seal('mark the restore as complete');
-  addFinalSnapshots(
-    steps,
-    input,
-    choices.map(({ volume }) => volume),
-  );
+  addFinalSnapshots(steps, input, replacedVolumesOf(input, choices));
   addFetchedSnapshotRemoval(steps, master, fetched);
   return {
     app: existing.name,

@@ -1,5 +1,6 @@
 import { isBeforeMerge } from '../../app/databases/conversions.ts';
 import { replicationIntervalMs } from '../../app/definition/schedules.ts';
+import { formerVolumesOf, receivingVolumesOf } from '../../app/former-volumes.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { assertNotImporting, staysStoppedWarnings } from '../../app/stopped.ts';
 import { restoreCommandOf } from '../../app/suggested-commands.ts';
@@ -9,10 +10,11 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import { BEFORE_RESTORE_LABEL, BEFORE_ROLLBACK_LABEL } from '../../volumes/snapshot-name.ts';
+import type { SnapshotMerge } from '../actions/data-parts.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
 import { createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
 import { slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
-import { addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
+import { addFinalSnapshots, addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
 import type { SnapshotChoice } from './snapshot-choice.ts';
 
 export interface RestoreInput extends VolumePlanInput {
@@ -46,7 +48,10 @@ export function planRestore(input: RestoreInput, target?: AppRecord): Plan {
   addDataReplacement(steps, input, input.project, choices, label);
   app.start();
   steps.seal('mark the restore as complete');
-  addSnapshotPromotion(steps, { record, choices, live });
+  // No existing snapshot has the result of a merge.
+  if (snapshotMergesOf(input, choices).length > 0)
+    addFinalSnapshots(steps, input, replacedVolumesOf(input, choices));
+  else addSnapshotPromotion(steps, { record, choices, live });
   return {
     app: name,
     operation: target ? 'rollback' : 'restore',
@@ -57,15 +62,39 @@ export function planRestore(input: RestoreInput, target?: AppRecord): Plan {
   };
 }
 
-/** An earlier snapshot would empty the directories that had volumes of their own at its time. */
-function assertHasMergedData({ existing: { name, record }, choices }: RestoreInput): void {
-  const partial = choices.find(({ volume, snapshot }) =>
-    isBeforeMerge(record, volume, (snapshot.at ?? 0) / 1000),
+/** Returns the chosen snapshots of former volumes, each with its place in a current volume. */
+function snapshotMergesOf(
+  { existing }: VolumePlanInput,
+  choices: readonly SnapshotChoice[],
+): SnapshotMerge[] {
+  return formerVolumesOf(existing).flatMap(({ volume, to, isFile }) =>
+    choices
+      .filter((choice) => choice.volume === volume)
+      .map(({ snapshot }) => ({ from: { volume, part: '' }, to, isFile, snapshot: snapshot.name })),
+  );
+}
+
+export const replacedVolumesOf = (
+  { existing }: VolumePlanInput,
+  choices: readonly SnapshotChoice[],
+): string[] =>
+  receivingVolumesOf(
+    existing,
+    choices.map(({ volume }) => volume),
+  );
+
+/** Without its former volumes, an earlier snapshot would empty the directories that they stored. */
+function assertHasMergedData(input: RestoreInput): void {
+  const { name, record } = input.existing;
+  const merges = snapshotMergesOf(input, input.choices);
+  const partial = input.choices.find(
+    ({ volume, snapshot }) =>
+      isBeforeMerge(record, volume, snapshot) && !merges.some(({ to }) => to.volume === volume),
   );
   if (partial === undefined) return;
   throw new CoveyError(
     'refused',
-    `Snapshot ${partial.snapshot.name} lacks the nested directories that a later deploy has merged into its volume.`,
+    `Snapshot ${partial.snapshot.name} lacks the nested directories that a later deploy has merged into its volume, and no snapshot of them was found.`,
     {
       hint: `Run \`covey rollback ${name}\` to return to a release from before that deploy, and restore then. To only read the snapshot, add \`--to VOLUME\`.`,
     },
@@ -82,11 +111,7 @@ export function restoreWarnings(
   return [
     ...staysStoppedWarnings(existing),
     ...choices.map((choice) => chosenSnapshotWarning(choice, input)),
-    safetySnapshotWarning(
-      existing.name,
-      choices.map(({ volume }) => volume),
-      label,
-    ),
+    safetySnapshotWarning(existing.name, replacedVolumesOf(input, choices), label),
     ...outdatedReplicaWarnings({ record: existing.record, choices, live }),
     ...slowStopWarnings(steps.list, survey),
     ...volumeInUseWarnings(steps.list, survey),
@@ -168,24 +193,34 @@ export function addDataReplacement(
   choices: readonly SnapshotChoice[],
   label = BEFORE_RESTORE_LABEL,
 ): void {
-  const replaced = choices.map(({ volume }) => volume);
+  // Without a project, the choice names a volume outside the app.
+  const merges = project ? snapshotMergesOf(input, choices) : [];
+  const whole = choices.filter(({ volume }) => !merges.some(({ from }) => from.volume === volume));
+  const replaced = [...new Set([...whole, ...merges.map(({ to }) => to)].map(({ volume }) => volume))];
   const { from } = addSafetySnapshots(steps, input, replaced, { label, project });
   const { survey } = input;
   const { master } = input.existing.record;
   addRestore(
     steps,
-    { master, project, survey, title: 'restore the volumes from the snapshots', from },
-    choices,
+    { master, project, survey, title: 'restore the volumes from the snapshots', from, merges },
+    whole,
   );
 }
 
 /** Replaces volumes with snapshots. Step `from` has saved their current data. */
 export function addRestore(
   steps: PlanBuilder,
-  options: { master: string; project: string; survey: NodeSurvey; title: string; from: string },
+  options: {
+    master: string;
+    project: string;
+    survey: NodeSurvey;
+    title: string;
+    from: string;
+    merges?: SnapshotMerge[];
+  },
   choices: readonly SnapshotChoice[],
 ): void {
-  const { master, project, survey, title, from } = options;
+  const { master, project, survey, title, from, merges = [] } = options;
   steps.add(master, title, {
     kind: 'restore',
     project,
@@ -193,6 +228,7 @@ export function addRestore(
     kept: {},
     from,
     present: choices.map(({ volume }) => volume).filter((volume) => survey.volumes.includes(volume)),
+    ...(merges.length > 0 && { merges }),
   });
 }
 

@@ -1,4 +1,5 @@
 import type { AppBackupSettings } from '../../app/definition/backup.ts';
+import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import { upstreamsOf } from '../../app/entrances/upstreams.ts';
 import { deployDirectory, deploymentOf } from '../../app/record.ts';
 import { assertNotImporting, isAppStopped, isServiceStopped, onlyRunningField } from '../../app/stopped.ts';
@@ -168,4 +169,26 @@ export function addSafetySnapshots(
     from: steps.add(existing.record.master, 'take safety snapshots of the current data', snapshot),
     present,
   };
+}
+
+/**
+ * Snapshots and replicates the new data. A failover, a move and a restore start from the newest
+ * snapshot, which must not contain the replaced data.
+ */
+export function addFinalSnapshots(
+  steps: PlanBuilder,
+  { existing, live }: Pick<VolumePlanInput, 'existing'> & { live: readonly string[] },
+  volumes: string[],
+): void {
+  const { master, slave } = existing.record;
+  const from = steps.add(master, 'take a snapshot of each volume', { kind: 'keep', volumes });
+  const replicated = volumes.filter((volume) => replicationIntervalMs(existing.record, volume) > 0);
+  if (slave === null || !live.includes(slave) || replicated.length === 0) return;
+  steps.add(master, `send the snapshots to ${slave}`, {
+    kind: 'send',
+    volumes: replicated,
+    to: slave,
+    rounds: 1,
+    from,
+  });
 }

@@ -1,3 +1,4 @@
+import { receivingVolumesOf, restorableVolumesOf } from '../../app/former-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
 import { type PastRelease, releaseImageIds } from '../../app/releases.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
@@ -89,20 +90,20 @@ async function planDataRollback(
   input: MasterPlanInput,
 ): Promise<Plan> {
   const { existing, signal } = input;
-  const { name, record } = existing;
+  const { name } = existing;
   const target: PastRelease = findRollbackTarget(
     existing,
     await loadReleases(deps.kv, name, signal),
     request,
   );
-  const choices = releaseSnapshotChoices(target, record.volumes);
+  const choices = releaseSnapshotChoices(target, restorableVolumesOf(existing));
   if (choices.length === 0) {
     const message = `Release ${target.record.deploy_id} has no snapshot of any current volume of ${name}.`;
     const hint = `Run \`covey snapshot list ${name}\` to list all snapshots, and \`covey snapshot restore ${name} --snapshot NAME\` to restore one.`;
     throw new CoveyError('refused', message, { hint });
   }
   const replaced = choices.map(({ volume }) => volume);
-  assertVolumesNotShared(existing, replaced, input.records);
+  assertVolumesNotShared(existing, receivingVolumesOf(existing, replaced), input.records);
   const located = await locateReleaseSnapshots(deps, existing, { target, choices }, signal);
   return planRestore({ ...input, choices: located, now: Date.now() }, target.record);
 }

@@ -1,3 +1,4 @@
+import { restorableVolumesOf } from '../../app/former-volumes.ts';
 import { renamedVolume } from '../../app/rename.ts';
 import { assertNotImporting } from '../../app/stopped.ts';
 import { pairVolumes, type VolumePair } from '../../app/volume-pairs.ts';
@@ -83,7 +84,7 @@ function pairBackupVolumes(
   );
   const pairs = pairVolumes(
     source,
-    { app: name, volumes: record.volumes },
+    { app: name, volumes: restorableVolumesOf({ name, record }) },
     volumes.length > 0 ? volumes : planned,
   );
   if (pairs.length === 0)

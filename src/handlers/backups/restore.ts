@@ -1,3 +1,4 @@
+import { formerVolumesOf, receivingVolumesOf } from '../../app/former-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { VolumePair } from '../../app/volume-pairs.ts';
 import { assertRecordReadable, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
@@ -44,7 +45,8 @@ async function* restoreFromBackup(
   const allPairs = backupVolumesIn(backup, app);
   const available = allPairs.map(({ target }) => target);
   const volumes = volumesToRestore(existing, request, { ...backup, volumes: available });
-  const missingVolumes = existing.record.volumes.filter((volume) => !available.includes(volume));
+  const receiving = receivingVolumesOf(existing, available);
+  const missingVolumes = existing.record.volumes.filter((volume) => !receiving.includes(volume));
   for (const volume of request.volumes.length === 0 ? missingVolumes : []) {
     const message = `Volume ${volume} is not in the backup, so it keeps its current data.`;
     yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
@@ -120,9 +122,14 @@ function volumesToRestore(
     to !== '' && volumes.length > 0
       ? backup.volumes.filter(isRequested)
       : resolveReplaceableVolumes(existing, volumes);
-  const available = requested.filter((volume) => backup.volumes.includes(volume));
-  if (available.length > 0 && (volumes.length === 0 || available.length === requested.length))
-    return available;
+  const former = to === '' ? formerVolumesOf(existing) : [];
+  const found = requested.map((volume) =>
+    [volume, ...former.flatMap((each) => (each.to.volume === volume ? each.volume : []))].filter((each) =>
+      backup.volumes.includes(each),
+    ),
+  );
+  if (found.flat().length > 0 && (volumes.length === 0 || found.every((each) => each.length > 0)))
+    return found.flat();
   const when = new Date(backup.at).toISOString();
   throw new CoveyError(
     'refused',

@@ -1,5 +1,6 @@
 import type { Tenant } from '../../access/people.ts';
 import { referencedVolumes } from '../../app/claims.ts';
+import { receivingVolumesOf, restorableVolumesOf } from '../../app/former-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
 import { FORMER_OWNER_PREFIX } from '../../app/keys.ts';
 import { parseMoment } from '../../app/moment.ts';
@@ -86,7 +87,7 @@ async function planFromSource(
   const names = request.snapshots.map((name) => fullSnapshotName(source, volumes, name));
   const pairs = pairSelectedVolumes({ app: source, volumes }, existing, { ...request, snapshots: names });
   const targets = pairs.map(({ target }) => target);
-  assertVolumesNotShared(existing, targets, records);
+  assertVolumesNotShared(existing, receivingVolumesOf(existing, targets), records);
   const { node, choices } = chooseSourceSnapshots(nodes, {
     volumes: pairs.map((pair) => pair.source),
     names,
@@ -137,7 +138,7 @@ function pairSelectedVolumes(
   const named = snapshots.map((each) => assertSnapshotName(each).volume);
   const pairs = pairVolumes(
     source,
-    { app: name, volumes: record.volumes },
+    { app: name, volumes: restorableVolumesOf({ name, record }) },
     volumes.length > 0 ? volumes : named,
   );
   const without = named.length === 0 ? undefined : pairs.find((pair) => !named.includes(pair.source));
@@ -153,8 +154,10 @@ export function volumePairWarnings(
   pairs: readonly VolumePair[],
   source: { app: string; variables: string | undefined },
 ): Problem[] {
+  const targets = pairs.map(({ target }) => target);
+  const receiving = receivingVolumesOf({ name, record }, targets);
   const skipped = record.volumes
-    .filter((volume) => !pairs.some(({ target }) => target === volume))
+    .filter((volume) => !receiving.includes(volume))
     .map((volume) =>
       createWarning('volume-skipped', {
         volume,

@@ -1,4 +1,5 @@
 import { snapshottedVolumes } from '../../app/definition/schedules.ts';
+import { receivingVolumesOf, restorableVolumesOf } from '../../app/former-volumes.ts';
 import { parseMoment } from '../../app/moment.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { type MasterPlanInput, operateOnMaster } from '../../engine/operations/on-master.ts';
@@ -26,6 +27,7 @@ import {
   resolveAppVolumes,
   resolveReplaceableVolumes,
 } from './app-volumes.ts';
+import { volumesAt, withNestedChoices } from './history/former-choices.ts';
 import { missingSnapshotHint, querySnapshotsElsewhere, withHolders } from './history/holders.ts';
 import { periodicSetVolumesOf } from './sets/members.ts';
 
@@ -59,10 +61,8 @@ async function planRestoreRequest(
 function planChosenRestore(to: string, input: MasterPlanInput & RestoreInput): Plan {
   const { existing, choices } = input;
   if (to === '') {
-    const replaced = resolveReplaceableVolumes(
-      existing,
-      choices.map(({ volume }) => volume),
-    );
+    const chosen = choices.map(({ volume }) => volume);
+    const replaced = resolveReplaceableVolumes(existing, receivingVolumesOf(existing, chosen));
     assertVolumesNotShared(existing, replaced, input.records);
     return planRestore(input);
   }
@@ -98,7 +98,9 @@ async function findSnapshots(
   const { snapshots: onMaster = [], unfinished = [] } = reply;
   const choose = (snapshots: string[]) => {
     try {
-      return chooseSnapshots(request, found, { snapshots, unfinished }, now);
+      const available = { snapshots, unfinished };
+      const choices = chooseSnapshots(request, found, available, now);
+      return request.to === '' ? withNestedChoices(existing, choices, available) : choices;
     } catch (thrown) {
       const error = asCoveyError(thrown);
       // The short name of a volume that the app no longer declares is refused until its snapshots are listed.
@@ -138,9 +140,13 @@ function chooseSnapshots(
 ): SnapshotChoice[] {
   const until = at === '' ? null : parseMoment(at, now);
   if (snapshots.length === 0) {
-    const selected = (to === '' ? resolveReplaceableVolumes : resolveAppVolumes)(existing, volumes);
-    const missing = selected.filter((volume) => !survey.volumes.includes(volume));
-    const inSet = periodicSetVolumesOf(existing.record).filter((volume) => selected.includes(volume));
+    const current = (to === '' ? resolveReplaceableVolumes : resolveAppVolumes)(existing, volumes);
+    const selected = to === '' && until !== null ? volumesAt(existing, current, available, until) : current;
+    const missing = current.filter((volume) => !survey.volumes.includes(volume));
+    const periodic = periodicSetVolumesOf(existing.record);
+    const inSet = selected.filter((volume) =>
+      periodic.includes(receivingVolumesOf(existing, [volume])[0] ?? ''),
+    );
     const usable = inSet.length > 1 ? upToCompleteSet(available, inSet, until) : available;
     return chooseNewestSnapshots(selected, usable, until, missing);
   }
@@ -149,9 +155,9 @@ function chooseSnapshots(
       hint: 'Omit `--volume` and `--at`, because the name of a snapshot already specifies the volume and the time.',
     });
   }
-  // A volume that the app no longer declares can only be restored into another volume.
-  const isOwn = (volume: string) =>
-    snapshottedVolumes(existing.record).includes(volume) || (to !== '' && volume.startsWith(`${project}_`));
+  const own = [...snapshottedVolumes(existing.record), ...restorableVolumesOf(existing)];
+  // Any other volume that the app no longer declares can only be restored into another volume.
+  const isOwn = (volume: string) => own.includes(volume) || (to !== '' && volume.startsWith(`${project}_`));
   const availableVolumes = available.snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
   const candidates = [...snapshottedVolumes(existing.record), ...availableVolumes];
   const fullNames = snapshots.map((name) => fullSnapshotName(existing.name, candidates, name));

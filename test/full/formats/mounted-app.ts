@@ -1,6 +1,9 @@
 // An app that writes next to its code and has nested mounts. Up to format 5, each data path had its own volume.
+
 import { expect, it } from 'vitest';
-import { covey, must, record } from '../../e2e/support.ts';
+import { pipe } from '../../../lab/run.ts';
+import { names } from '../../../lab/settings.ts';
+import { covey, must, record, runOn } from '../../e2e/support.ts';
 import type { StoredApp } from './git-app.ts';
 import { projectOnNode } from './project.ts';
 
@@ -45,15 +48,37 @@ async function write(): Promise<void> {
   await inWeb('mkdir logs; echo paid >logs/payments.csv');
 }
 
+/** Backs the app up on its replica, and gives its master a copy of that store. */
+async function createBackup(): Promise<void> {
+  const store = '/var/lib/buttervolume/mounted-backups';
+  await must('node2', 'mkdir', store);
+  const setStore = ['covey', 'backup', 'store', store, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const stored = await runOn('node2', setStore, { input: 'RESTIC_PASSWORD=correct horse battery' });
+  expect(stored.exitCode, stored.stderr).toBe(0);
+  await must('node2', 'covey', 'backup', 'create', APP, '--wait');
+  await pipe(
+    ['docker', 'exec', names.machine('node2'), 'tar', '-cPf', '-', store],
+    ['docker', 'exec', '-i', names.machine('node3'), 'tar', '-xPf', '-'],
+  );
+}
+
 function declareTests(): void {
+  let beforeSecondRow = '';
+
   it('is not moved away from the files in its release directory', async () => {
     expect((await record(APP))?.volumes).toHaveLength(5);
     const { exitCode, stderr } = await covey('node1', 'move', APP, '--to', 'node1');
     expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining('./app/logs/payments.csv')]);
+    // A failover would leave them behind too.
+    const unreplicated = async () => JSON.parse(await cli('app', 'show', APP, '--json')).app.unreplicated;
+    await expect.poll(unreplicated, { timeout: 30_000 }).toEqual(['./app/logs/payments.csv']);
   });
 
   it('gets one volume for each outermost mount in its next deploy, with all its files', async () => {
+    await cli('snapshot', 'create', APP, '--stop');
+    beforeSecondRow = new Date().toISOString();
     await addRow('second');
+    await createBackup();
     await writeProject({ 'app/main.py': 'two\n' });
     await up('--rehearse');
     await up();
@@ -68,14 +93,24 @@ function declareTests(): void {
     expect(await must('node3', 'sh', '-c', 'ls /deploy/.written 2>/dev/null || true')).not.toContain(APP);
   });
 
-  it('does not empty a nested directory by restoring a snapshot from before the merge', async () => {
-    const { exitCode, stderr } = await covey('node1', 'rollback', APP, '--data-only', '--yes');
-    expect([exitCode === 0, stderr]).toEqual([
-      false,
-      expect.stringContaining('lacks the nested directories'),
-    ]);
-    await cli('snapshot', 'create', APP);
+  it('restores the snapshots of its former volumes into their new places', async () => {
+    await addRow('discarded');
+    await cli('rollback', APP, '--data-only', '--yes');
+    await expectApp('two', 'seed first second');
+    await cli('snapshot', 'restore', APP, '--at', beforeSecondRow, '--yes');
+    await expectApp('two', 'seed first');
+    // The newest snapshots have the merged data.
+    await addRow('discarded');
+    await cli('rollback', APP, '--data-only', '--yes');
     await cli('snapshot', 'restore', APP, '--yes');
+    await expectApp('two', 'seed first second');
+    expect(await inWeb('cat logs/payments.csv')).toBe('paid\n');
+  });
+
+  it('restores a backup of its former volumes', async () => {
+    await addRow('discarded');
+    await must('node3', 'covey', 'backup', 'restore', APP, '--yes');
+    await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
     await expectApp('two', 'seed first second');
   });
 

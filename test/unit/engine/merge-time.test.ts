@@ -16,8 +16,8 @@ it('records when volumes were merged, and keeps that time through a later databa
   const lastOldSnapshot = Date.now();
   const merged = commit(old, ['shop_data', 'shop_db'], ['shop_data']);
   for (const record of [merged, commit(merged, ['shop_data'], [])]) {
-    expect(isBeforeMerge(record, 'shop_data', lastOldSnapshot)).toBe(true);
-    expect(isBeforeMerge(record, 'shop_data', Date.now() + 1)).toBe(false);
-    expect(isBeforeMerge(record, 'shop_db', lastOldSnapshot)).toBe(false);
+    expect(isBeforeMerge(record, 'shop_data', { at: lastOldSnapshot * 1000 })).toBe(true);
+    expect(isBeforeMerge(record, 'shop_data', { at: (Date.now() + 1) * 1000 })).toBe(false);
+    expect(isBeforeMerge(record, 'shop_db', { at: lastOldSnapshot * 1000 })).toBe(false);
   }
 });
