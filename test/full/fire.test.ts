@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { removeMachines } from '../../lab/releases.ts';
 import { identify } from '../../src/app/identity.ts';
+import { FOLLOW_PREFIX } from '../../src/app/keys.ts';
 import {
   deploy,
   destroy,
@@ -115,6 +116,9 @@ it('three new machines restore everything from the backup store, and no backed-u
   } finally {
     await writer.end();
   }
+  await must('node2', 'covey', 'app', 'follow', 'on', app.name);
+  await must('node2', 'covey', 'app', 'maintenance', 'on', app.name);
+  await must('node2', 'covey', 'backup', 'create', '--consul');
 
   await removeMachines({ log });
   await lab.up(NODES.length, { log });
@@ -127,6 +131,8 @@ it('three new machines restore everything from the backup store, and no backed-u
   const at = Number(backups.at(-1).at);
   expect(restoreOutput).toContain(new Date(at).toISOString().slice(0, 19));
   expect(restoreOutput).toContain('Restored 3 of 3 apps.');
+  expect((await requestVia('node1', { host: HOST, path: '/notes' })).status).toBe(503);
+  await must('node2', 'covey', 'app', 'maintenance', 'off', app.name);
   const { body } = await requestVia('node1', { host: HOST, path: '/notes' });
   log(`restored ${Math.round(performance.now() - startedAt)} ms after the new machines were ready`);
 
@@ -140,6 +146,7 @@ it('restores every setting of the apps', async () => {
   expect(settings).toMatchObject({ shop: { testIntervalMs: '604800000' } });
   // A deploy adds the services that each rule covers.
   expect(await readSettings()).toMatchObject(settings);
+  expect(await must('node2', 'consul', 'kv', 'get', '-keys', FOLLOW_PREFIX)).toContain(app.name);
 });
 
 it('restores apps that work with their link, variables, secret, files and sign-in', expectConfiguredAppsWork);
