@@ -20,6 +20,8 @@ export const previewSchema = z.looseObject({
   offline: z.boolean().optional(),
   /** For a kept rehearsal: its ID. The preview has the original's secrets, and its release never changes. */
   rehearsal: z.string().optional(),
+  /** For the copy of a link's target: the preview for which it was created. */
+  serves: z.string().optional(),
 });
 
 export type PreviewSettings = z.output<typeof previewSchema>;

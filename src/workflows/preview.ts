@@ -77,6 +77,7 @@ export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Pro
       label,
       until,
       copyData: startsOnCopy,
+      copyLinkedData: isNew && data,
       online: spec.online ?? false,
       ...protection,
       ...files,

@@ -1,5 +1,6 @@
 export { failOverAutomatically } from './deploy/automatic-failover.ts';
 export { deployRelease } from './deploy/deploy-release.ts';
+export { linksToNewCopies } from './deploy/linked-copies.ts';
 export type { DeployDeps, ReleaseSpec } from './deploy/stages.ts';
 export type { AppsFeature } from './feature.ts';
 export { deployOrRehearse } from './rehearsal/deploy-or-rehearse.ts';

@@ -18,7 +18,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
-import { deployRelease } from '../apps/index.ts';
+import { deployRelease, linksToNewCopies } from '../apps/index.ts';
 import { missingAddressListWarnings, previewProtection, restoredAccess } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
@@ -114,7 +114,13 @@ export async function createAppFromBackup(
             ...(isOffline
               ? { ...(await previewProtection(operation, { access: '', password: '' }, rules)), slave: '' }
               : { ...access, goal: record.protection_goal }),
-            links: linked.links,
+            links: isOffline
+              ? await linksToNewCopies(
+                  deps,
+                  { name: backup.app, record },
+                  { operation, by: call.caller.name, copiesData: true },
+                )
+              : linked.links,
             images: backupImages,
             // A copy is made in order to run, whatever the state of the original was.
             stopped: isCopy ? undefined : record.stopped,

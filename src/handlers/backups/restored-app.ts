@@ -112,7 +112,7 @@ export function originFieldsOf(
   };
 }
 
-/** Returns the links of a restored app, with a warning for each missing target. A copy has no links. */
+/** Returns the links of a restored app, with a warning for each missing target. A copy gets none of them. */
 export function restoredLinksOf({ app, backup, record, records }: Omit<RestoredAppInput, 'defaultHost'>): {
   links: AppRecord['links'];
   warnings: Problem[];

@@ -10,6 +10,7 @@ import { followHandler } from './follow.ts';
 import { createFollowWatcher, type FollowWatcher } from './follow-watcher.ts';
 import { createGitWebhookHandler, type HandleGitWebhook } from './git-webhooks.ts';
 import { mergeRequestJobs } from './merge-request-jobs.ts';
+import { linkedCopyRemovalJobs } from './previews/linked-copy-removal-jobs.ts';
 import { previewRemovalJobs } from './previews/preview-removal-jobs.ts';
 import { followProblemSource, unconfinedPreviewProblems } from './problems.ts';
 import { FOLLOW_ACCESS_RULES } from './rules.ts';
@@ -47,6 +48,7 @@ export function followFeature(
         branchPollJobs({ ...deps, engine: docker, deploy: calls.Deploy }),
         mergeRequestJobs({ ...deps, cluster: calls }),
         previewRemovalJobs({ ...deps, destroy: calls.Destroy, store, checkClock }),
+        linkedCopyRemovalJobs({ ...deps, destroy: calls.Destroy }),
       ];
     },
     tasks: { 'automatic deploys': follows.run },

@@ -9,14 +9,15 @@ import { declaredNetworksOf } from '../../docker/compose/plain-networks.ts';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import type { Container } from '../../docker/engine.ts';
 import { type LinkRelayDeps, linkRelayName, syncLinkRelays } from '../../docker/links/relays.ts';
+import { offlineProjectOf } from '../../docker/offline/model.ts';
 import type { NodeLinks } from '../../engine/actions/links.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 
 /** Runs the relays of the apps on this node. */
 export interface NodeRelays extends Pick<NodeLinks, 'apply'> {
   /**
-   * Gives a release its links before its containers are created or started. Previews and isolated copies
-   * are other projects, and so have none.
+   * Gives a release its links before its containers are created or started. An isolated copy
+   * is another project, and so has none.
    */
   prepare(project: string, model: ProjectModel | undefined, signal: AbortSignal | undefined): Promise<void>;
 }
@@ -26,7 +27,9 @@ export interface NodeRelays extends Pick<NodeLinks, 'apply'> {
  * a macvlan network, and with `ipam` the relay could take the fixed address of a service.
  */
 const relayNetworksOf = (model: ProjectModel | undefined, project: string) =>
-  declaredNetworksOf(model, project).flatMap(({ plain, members }) => (plain ? [{ plain, members }] : []));
+  declaredNetworksOf(model, project).filter(
+    ({ plain, name }) => plain || name === offlineProjectOf(model)?.network,
+  );
 
 export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | undefined }): NodeRelays {
   const { engine, view } = deps;
@@ -45,7 +48,7 @@ export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | u
   ) => {
     const work = async () => {
       const existing = (await engine.projectNetworks(project, { signal })).map(({ name }) => name);
-      const declared = relayNetworksOf(model, project).map(({ plain }) => plain.name);
+      const declared = relayNetworksOf(model, project).map(({ name }) => name);
       const networks = declared.filter((name) => existing.includes(name));
       await syncLinkRelays(deps, { project, links, networks }, signal);
     };
@@ -57,9 +60,10 @@ export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | u
       const record = recordOfProject(project);
       if (record) uncommitted.delete(project);
       const links = (record ? record.links : uncommitted.get(project)) ?? [];
-      const networks = links.length > 0 ? relayNetworksOf(model, project).map(({ plain }) => plain) : [];
+      const networks = links.length > 0 ? relayNetworksOf(model, project) : [];
       if (networks.length === 0) return;
-      await engine.createPlainNetworks(networks, { hasFixedRange: false, isRequired: true, signal });
+      const plain = networks.flatMap((each) => each.plain ?? []);
+      await engine.createPlainNetworks(plain, { hasFixedRange: false, isRequired: true, signal });
       await sync(project, model, links, signal);
     },
 

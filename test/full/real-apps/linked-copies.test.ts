@@ -1,4 +1,5 @@
 // Miniflux cannot start without its PostgreSQL, which is another app. The tests run in order.
+import { parseEnv } from 'node:util';
 import { dump, load } from 'js-yaml';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { must, NODES, runOn } from '../../e2e/support.ts';
@@ -10,8 +11,13 @@ const pg = useProject('pg');
 const reader = useDeployment('miniflux', 'reader');
 let compose: { services: { miniflux: { environment: Record<string, string> } } };
 
-const sql = async (query: string) =>
-  (await must('node1', 'covey', 'exec', 'pg', 'db', '--', 'psql', '-U', 'reader', '-Atc', query)).trim();
+const sql = async (query: string, app = 'pg') =>
+  (await must('node1', 'covey', 'exec', app, 'db', '--', 'psql', '-U', 'reader', '-Atc', query)).trim();
+
+async function copiesOf(...originals: string[]): Promise<string[]> {
+  const { apps } = JSON.parse(await must('node1', 'covey', 'app', 'list', '--json'));
+  return originals.flatMap((of) => apps.filter(({ trial }) => trial?.of === of).map(({ name }) => name));
+}
 
 /** Writes a release with a migration that adds a row, and fails unless it finds the row `needed`. */
 async function writeRelease(needed: string, added: string): Promise<void> {
@@ -69,6 +75,23 @@ it('blames a release whose migration fails on that copy, and leaves the database
   await expectNoRemains();
 });
 
+it('gives a preview its own copy of the database, and removes the two together', async () => {
+  await writeRelease('live', 'previewed');
+  const variables = Object.entries(parseEnv(await reader.readProjectFile('.env')));
+  await reader.covey(
+    'env',
+    'set',
+    'reader',
+    ...variables.map(([name, value]) => `COVEY_PREVIEW_${name}=${value}`),
+  );
+  await reader.covey('app', 'preview', 'reader', '.');
+  const [preview, copy] = await copiesOf('reader', 'pg');
+  expect(await sql('SELECT name FROM marks', copy)).toBe('live\npreviewed');
+  expect(await sql('SELECT name FROM marks')).toBe('live');
+  await must('node1', 'covey', 'app', 'destroy', preview, '--yes');
+  await expect.poll(() => copiesOf('reader', 'pg'), { timeout: 60_000 }).toEqual([]);
+});
+
 it('tests a failover with the replica of the database', async () => {
   await writeRelease('live', 'deployed');
   await reader.covey('up', '--yes');
@@ -78,7 +101,7 @@ it('tests a failover with the replica of the database', async () => {
   expect(await sql('SELECT name FROM marks')).toBe(before);
 });
 
-it('verifies a backup on the master of the database', async () => {
+it('verifies and copies a backup on the master of the database', async () => {
   const store = '/var/lib/buttervolume/link-backups';
   onTestFinished(async () => {
     await must('node1', 'consul', 'kv', 'delete', 'covey/backup-store');
@@ -94,6 +117,22 @@ it('verifies a backup on the master of the database', async () => {
   const output = await must('node2', 'covey', 'backup', 'verify', 'reader');
   expect(output).toContain('Sign In - Miniflux');
   expect(output).not.toContain('warning');
+  await must(
+    'node2',
+    'covey',
+    'backup',
+    'restore',
+    'again',
+    '--from',
+    'reader',
+    '--master',
+    'node2',
+    '--yes',
+  );
+  const [copy] = await copiesOf('pg');
+  expect(await sql('SELECT name FROM marks', copy)).toBe(`${before}\ndeployed`);
+  await must('node2', 'covey', 'app', 'destroy', 'again', '--yes');
+  await expect.poll(() => copiesOf('pg'), { timeout: 60_000 }).toEqual([]);
   expect(await sql('SELECT name FROM marks')).toBe(before);
   await expectNoRemains();
 });

@@ -5,6 +5,7 @@ import type { ClusterContext } from '../../../cluster/context.ts';
 import {
   assertRecordReadable,
   type ExistingRecord,
+  findApp,
   loadRecord,
   loadRecords,
 } from '../../../cluster/records.ts';
@@ -29,6 +30,7 @@ import { deployOrRehearse } from '../rehearsal/deploy-or-rehearse.ts';
 import { changeReplica } from '../replica/change.ts';
 import { replicaChangeOfDeploy } from '../replica/requested.ts';
 import { failoverRequestFields } from './failover.ts';
+import { linksToNewCopies } from './linked-copies.ts';
 import { previewDataSourceOf, resolvePreview } from './preview.ts';
 import { parseImageDigests } from './selected-images.ts';
 import type { DeployDeps, RequestedRelease } from './stages.ts';
@@ -109,6 +111,14 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
             { ...request.trial, rehearsalId: request.rehearsalId },
             { ...state, identity, operation, by: baseRequest.by },
           ))),
+        ...(request.trial &&
+          !state.existing && {
+            links: await linksToNewCopies(deps, findApp(state.records, request.trial.of), {
+              operation,
+              by: baseRequest.by,
+              copiesData: request.trial.copyLinkedData || request.rehearsalId !== '',
+            }),
+          }),
         data: { from: fromReplica ? 'replicas' : 'volumes' },
       });
       const rehearsalId = request.trial ? '' : request.rehearsalId;

@@ -87,7 +87,7 @@ export async function resolvePreview(
   return existing ? spec : { ...spec, settings };
 }
 
-async function dataToCopy(
+export async function dataToCopy(
   deps: DeployDeps,
   operation: AppOperation,
   original: ExistingRecord,

@@ -73,7 +73,7 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   original?: { record: AppRecord; isCopy: boolean; isReplay?: boolean };
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
-  /** The links of an app that is created from a backup. Any other app keeps its current ones. */
+  /** The links of a new preview, or of an app that is created from a backup. Any other app keeps its current ones. */
   links?: AppRecord['links'];
   /** Stops the app in this deploy, or starts it if null. If absent, it stays stopped or running. */
   stopped?: AppRecord['stopped'];

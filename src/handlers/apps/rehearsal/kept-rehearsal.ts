@@ -2,7 +2,7 @@
 // and secrets. It never runs anything else.
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
-import { loadRecord } from '../../../cluster/records.ts';
+import { findApp, loadRecord } from '../../../cluster/records.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Vault } from '../../secrets/index.ts';
@@ -42,11 +42,12 @@ export function withKeptRelease(spec: ReleaseSpec, existing: NamedRecord | undef
 /** Runs a deploy. A new kept rehearsal first gets its original's secrets, which include the variables. */
 export async function withOriginalSecrets(
   { kv, vault, timeouts }: DeployDeps,
-  { operation, spec, existing }: RequestedDeploy,
+  { operation, spec, existing, records }: RequestedDeploy,
   deploy: () => Promise<void>,
 ): Promise<void> {
-  const { preview, copyOf: original } = spec;
-  if (existing || !preview?.rehearsal || !original) return await deploy();
+  const { preview } = spec;
+  if (existing || !preview?.rehearsal) return await deploy();
+  const original = findApp(records, preview.of);
   const { app, signal } = operation;
   const owner = original.record.owner ?? undefined;
   try {

@@ -32,7 +32,7 @@ const TIMES_MS = { every: 30 * 60_000, retry: { first: 10_000, longest: 10 * 60_
  * The master of a preview destroys it, which deletes its snapshots.
  */
 export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
-  const { node, git, follows, destroy, store, checkClock: findClockProblem, logger, times = TIMES_MS } = deps;
+  const { node, git, follows, store, checkClock: findClockProblem, logger, times = TIMES_MS } = deps;
   /** For each preview, the time of the next branch check, in Unix milliseconds. */
   const nextBranchChecks = new Map<string, number>();
   /** For each removed preview, its expiry time. Its record leaves the view a moment later. */
@@ -60,14 +60,6 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
       (await branchExists(gitSourceOf(record))) === false &&
       (await branchExists(gitSourceOf(original))) === true
     );
-  }
-
-  async function removePreview(app: string, record: AppRecord, signal: AbortSignal): Promise<void> {
-    const { repo_url: repo, branch } = record;
-    const request = { repo: normaliseRepo(repo), branch, wait: false, planOnly: false, lost: false };
-    const caller = { name: 'covey: end of a preview', role: 'peer', user: node } as const;
-    for await (const { warning } of destroy({ ...request, requestId: randomUUID() }, { signal, caller }))
-      if (warning) logger.warn({ app }, warning);
   }
 
   const isClosed = ({ branch, trial: preview }: AppRecord): boolean =>
@@ -101,7 +93,7 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
                 ? 'Removing the preview because it expired or its merge request was closed'
                 : 'Removing the preview because its branch was deleted',
             );
-            await removePreview(app, record, signal);
+            await removePreview(deps, app, record, signal);
             removed.set(app, preview.until);
           }
           nextBranchChecks.set(app, Date.now() + times.every);
@@ -120,4 +112,17 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
       });
     },
   };
+}
+
+export async function removePreview(
+  { node, destroy, logger }: Pick<PreviewRemovalDeps, 'node' | 'destroy' | 'logger'>,
+  app: string,
+  record: AppRecord,
+  signal: AbortSignal,
+): Promise<void> {
+  const { repo_url: repo, branch } = record;
+  const request = { repo: normaliseRepo(repo), branch, wait: false, planOnly: false, lost: false };
+  const caller = { name: 'covey: end of a preview', role: 'peer', user: node } as const;
+  for await (const { warning } of destroy({ ...request, requestId: randomUUID() }, { signal, caller }))
+    if (warning) logger.warn({ app }, warning);
 }
