@@ -50,6 +50,7 @@ it('other nodes read the published facts, grouped by kind and sorted by name', (
     waitingOrders: [],
     sizes: [],
     standby: [],
+    writes: [],
     saved: [],
     unchanged: [],
     uses: [],

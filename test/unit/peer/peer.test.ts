@@ -90,6 +90,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'Cannot check the branch for new commits to deploy',
     'Cannot deploy the preview of a merge request',
     'Cannot remove the preview',
+    'Cannot remove the copy of a linked app',
     'The scheduled failover test failed',
     'Cannot compare the replica with its master',
     'Cannot repair the replica',
