@@ -265,7 +265,7 @@ it('restores both apps from their backups, the database first', async () => {
   );
 });
 
-it('links a running app, keeps the link through renames, and gives it to no rehearsal', async () => {
+it('links a running app, keeps the link through renames, and leads that of a rehearsal to a copy', async () => {
   onTestFinished(async () => {
     for (const app of ['memos', 'store']) await removeApp(app);
   });
@@ -274,13 +274,16 @@ it('links a running app, keeps the link through renames, and gives it to no rehe
 
   await notes.write({ release: 'second\n' });
   await notes.covey('up', '--rehearse', '--keep', '--yes');
-  const { apps } = JSON.parse(await notes.covey('app', 'list', '--json'));
-  const rehearsal = apps.find(({ trial }) => trial?.of === 'notes').name;
+  const copyOf = async (app: string) =>
+    JSON.parse(await notes.covey('app', 'list', '--json')).apps.find(({ trial }) => trial?.of === app);
+  const rehearsal = await copyOf('notes');
   try {
-    expect(await appReaches(rehearsal, 'web')).toBe(false);
+    expect(rehearsal.links).toMatchObject([{ target: (await copyOf('pg')).name }]);
+    expect(await appReaches(rehearsal.name, 'web')).toBe(true);
   } finally {
-    await notes.covey('app', 'destroy', rehearsal, '--yes');
+    await notes.covey('app', 'destroy', rehearsal.name, '--yes');
   }
+  await expect.poll(() => copyOf('pg'), { timeout: 60_000 }).toBeUndefined();
   expect(await appReaches('notes', 'web')).toBe(true);
 
   await notes.covey('app', 'rename', 'notes', 'memos', '--wait');
