@@ -95,7 +95,7 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
     book.notes.push(note);
     await expectNotes('node2', book.notes);
     await editCode(book, broken, good);
-    return `The deploy failed with exit status ${exitCode}. The previous release runs again, and has that note: a started service may have confirmed it, so the undo keeps it.`;
+    return `The deploy failed with exit status ${exitCode}. The previous release runs again, and has that note. An undo keeps what a service may have confirmed.`;
   });
 }
 
