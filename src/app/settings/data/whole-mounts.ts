@@ -23,9 +23,6 @@ export type DecidedPath = BoundPath & BindUse & { root?: VolumeRoot | undefined 
 export const volumeKeyOf = ({ path, isCode }: VolumeRoot): string =>
   generatedVolumeKey(isCode ? `code:${path}` : path);
 
-/** Whether a volume has a name from `volumeKeyOf` for a root with code. */
-export const isCodeVolumeName = (volume: string): boolean => /_code(-[a-z\d-]+)?-[\da-f]{6}$/.test(volume);
-
 /** Returns where a path is in the volume of a root that is or contains it. */
 export const partOf = (path: string, root: VolumeRoot): string =>
   [root.isCode && CODE_PART, subpathOf(root.path, path)].filter(Boolean).join('/');

@@ -3,7 +3,6 @@ import { isBeforeMerge } from '../../../app/databases/conversions.ts';
 import { formerVolumesOf } from '../../../app/former-volumes.ts';
 import type { NamedRecord } from '../../../app/record.ts';
 import { isWithinPath } from '../../../app/settings/data/mount-paths.ts';
-import { isCodeVolumeName } from '../../../app/settings/data/whole-mounts.ts';
 import type { AvailableSnapshots, SnapshotChoice } from '../../../engine/planner/snapshot-choice.ts';
 import { newestSnapshotOf, parseSnapshotName, type SnapshotName } from '../../../volumes/snapshot-name.ts';
 
@@ -13,8 +12,7 @@ const snapshotsUntil = ({ snapshots }: AvailableSnapshots, volume: string, until
     .filter((each) => each.volume === volume && each.at !== null && each.at <= until);
 
 /**
- * Replaces each volume that has no snapshot up to `until` by its former volumes. A volume with code is
- * omitted even without any, because the app then had its code in the release.
+ * Replaces each volume that has no snapshot up to `until` by its former volumes, if they have one.
  * @param until in microseconds since the epoch
  */
 export function volumesAt(
@@ -24,12 +22,11 @@ export function volumesAt(
   until: number,
 ): string[] {
   const existed = (volume: string) => snapshotsUntil(available, volume, until).length > 0;
-  const found = volumes.flatMap((volume) => {
+  return volumes.flatMap((volume) => {
     if (existed(volume)) return [volume];
     const former = formerVolumesOf(app).filter((each) => each.to.volume === volume && existed(each.volume));
-    return former.length > 0 || isCodeVolumeName(volume) ? former.map((each) => each.volume) : [volume];
+    return former.length > 0 ? former.map((each) => each.volume) : [volume];
   });
-  return found.length > 0 ? found : [...volumes];
 }
 
 /** Adds the former volumes inside each chosen snapshot, which has only empty directories in their places. */

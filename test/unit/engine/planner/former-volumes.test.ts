@@ -23,7 +23,11 @@ const paths = [
   { path: './app/db.json', use: 'data', file: 'sqlite' },
 ];
 const record = {
-  ...{ repo_url: 'https://h/shop', branch: 'main', master: 'n1', slave: 'n2', deploy_id: 'id' },
+  repo_url: 'https://h/shop',
+  branch: 'main',
+  master: 'n1',
+  slave: 'n2',
+  deploy_id: 'id',
   volumes: [CODE, DATA],
   settings: { whole_mounts: true, paths },
   conversions: [{ volume: DATA, deploy_id: 'id', merged_at: MERGED_AT }],
@@ -50,8 +54,11 @@ it('each data path inside another volume has a former volume, the outer ones fir
 it('a time before the conversion selects the former volumes instead of the volume with code', () => {
   expect(volumesAt(app, [CODE, DATA], available, BEFORE)).toEqual([DB, DATA]);
   expect(volumesAt(app, [CODE, DATA], available, AFTER)).toEqual([CODE, DATA]);
+});
+
+it('a volume without any earlier snapshot stays selected, so that the restore fails instead of skipping it', () => {
   const withoutDb = { ...available, snapshots: snapshots.filter((name) => !name.startsWith(DB)) };
-  expect(volumesAt(app, [CODE, DATA], withoutDb, BEFORE)).toEqual([DATA]);
+  expect(volumesAt(app, [CODE, DATA], withoutDb, BEFORE)).toEqual([CODE, DATA]);
 });
 
 it.each([
@@ -65,7 +72,11 @@ it.each([
 it('a restore saves the receiving volumes, merges the former ones, and replicates the result', () => {
   const survey = { volumes: [CODE, DATA], images: {}, running: true, replicas: {}, containers: [] };
   const { steps } = planRestore({
-    ...{ coordinator: 'n3', root: '/deploy', project: 'shop', inMaintenance: false, now: MERGED_AT },
+    coordinator: 'n3',
+    root: '/deploy',
+    project: 'shop',
+    inMaintenance: false,
+    now: MERGED_AT,
     existing: app,
     survey: { ...survey, holds: true, creates: false },
     choices: [DB, DATA, THUMBS, MEDIA].map((volume) => choice(volume, BEFORE)),
