@@ -5,10 +5,11 @@ const BATCH_SIZE = 128;
 export async function mapInBatches<Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
+  size = BATCH_SIZE,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for (let from = 0; from < items.length; from += BATCH_SIZE) {
-    const batch = items.slice(from, from + BATCH_SIZE).map((item) => work(item));
+  for (let from = 0; from < items.length; from += size) {
+    const batch = items.slice(from, from + size).map((item) => work(item));
     await Promise.allSettled(batch);
     results.push(...(await Promise.all(batch)));
   }

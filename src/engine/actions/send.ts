@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { mapInBatches } from '../../lib/batches.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isWorthAnotherRound } from '../planner/rounds.ts';
@@ -96,7 +97,7 @@ export const sendStep = defineNodeStep({
         bytes += received.bytes;
       };
       // In the last round of a move, each volume's fixed latency would add to the pause.
-      await runInGroups(volumes, isUrgent ? PARALLEL_VOLUMES : 1, send);
+      await mapInBatches(volumes, send, isUrgent ? PARALLEL_VOLUMES : 1);
       sent.push(bytes);
       report(`${formatSize(bytes)} sent`);
     } while (isWorthAnotherRound(sent, rounds));
@@ -106,18 +107,6 @@ export const sendStep = defineNodeStep({
 });
 
 const PARALLEL_VOLUMES = 4;
-
-/** Runs `size` calls at a time. Throws only once no call is running, so that an undo can follow. */
-async function runInGroups(
-  volumes: readonly string[],
-  size: number,
-  run: (volume: string) => Promise<void>,
-): Promise<void> {
-  for (let first = 0; first < volumes.length; first += size) {
-    const outcomes = await Promise.allSettled(volumes.slice(first, first + size).map(run));
-    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-  }
-}
 
 /**
  * Records that another app's snapshots will arrive. Undo: removes those that did. Result:
