@@ -51,7 +51,7 @@ export async function readSourceText(root: string, path: BytePath): Promise<stri
 }
 
 /**
- * Yields the content of a regular file. For a small file, calls through the thread pool would take ten times
+ * Yields the content of a regular file. For a small file, calls through the thread pool would take several times
  * as long as these synchronous ones.
  * @throws CoveyError if the file is unreadable, or has changed since the scan
  */

@@ -75,7 +75,7 @@ export async function scanSource(
   return { entries, special };
 }
 
-/** A call through the thread pool would take ten times as long. */
+/** A call through the thread pool would take several times as long. */
 function statsOf(root: string, path: BytePath): Stats {
   try {
     return lstatSync(pathOnDisk(root, path));
