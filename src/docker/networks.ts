@@ -64,7 +64,7 @@ export interface ProjectNetwork {
   fixedRange: string | undefined;
 }
 
-/** An IPv4 subnet of a Docker network. */
+/** A subnet of a Docker network. */
 export interface NetworkSubnet {
   network: string;
   /** As `ADDRESS/PREFIX`. */
@@ -72,6 +72,8 @@ export interface NetworkSubnet {
   /** On a bridge, this is the node's address. */
   gateway: string;
   isBridge: boolean;
+  /** The compose project. Absent if the network belongs to none. */
+  project?: string | undefined;
 }
 
 /** Docker API calls on networks and published ports. Errors: as `Engine`. */
@@ -121,7 +123,7 @@ export interface NetworkApi {
   ): Promise<void>;
   /** Returns the host's address on a bridge network, or undefined if there is no such network. */
   gateway(network: string, options?: DockerCallOptions): Promise<string | undefined>;
-  subnets(options?: DockerCallOptions): Promise<NetworkSubnet[]>;
+  subnets(options?: DockerCallOptions & { includesIpv6?: boolean }): Promise<NetworkSubnet[]>;
   /** Removes a network, unless running containers are attached to it. */
   removeNetwork(name: string, options?: DockerCallOptions): Promise<void>;
   /** Attaches a running or stopped container to a network. Succeeds if it is already attached. */
@@ -418,16 +420,19 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
     },
 
     subnets: async (options) =>
-      (await list({}, options)).flatMap(({ Name, Driver, IPAM }) =>
-        (IPAM?.Config ?? [])
-          .filter(({ Subnet = '' }) => isIPv4(Subnet.split('/')[0] ?? ''))
-          // Older versions of Docker do not report the default gateway of a subnet that was requested.
-          .map(({ Subnet = '', Gateway }) => ({
+      (await list({}, options)).flatMap(({ Name, Driver, IPAM, Labels }) =>
+        (IPAM?.Config ?? []).flatMap(({ Subnet = '', Gateway }) => {
+          const hasIpv4 = isIPv4(Subnet.split('/')[0] ?? '');
+          if (Subnet === '' || (!hasIpv4 && !options?.includesIpv6)) return [];
+          return {
             network: Name,
             subnet: Subnet,
-            gateway: Gateway || splitSubnet(Subnet).gateway,
+            // Older versions of Docker do not report the default gateway of a subnet that was requested.
+            gateway: Gateway || (hasIpv4 ? splitSubnet(Subnet).gateway : ''),
             isBridge: Driver === 'bridge',
-          })),
+            project: Labels?.['com.docker.compose.project'],
+          };
+        }),
       ),
 
     removeNetwork: (name, options) => remove(name, name, options, [404, IN_USE_STATUS]),

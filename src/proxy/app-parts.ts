@@ -11,6 +11,7 @@ import {
   recordedAppsIn,
   type ViewedApp,
 } from '../cluster/view.ts';
+import type { NetworkSubnet } from '../docker/networks.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
@@ -57,7 +58,11 @@ export function createAppPartsBuilder({
   settings: CaddySettings;
   caddyText: (app: CaddyApp) => string;
   haproxyText: (app: HaproxyApp) => unknown;
-}): (view: ClusterView, last: Pick<GoodParts, 'caddy' | 'haproxy'>) => AppParts {
+}): (
+  view: ClusterView,
+  last: Pick<GoodParts, 'caddy' | 'haproxy'>,
+  bridges?: readonly NetworkSubnet[],
+) => AppParts {
   const caddyOf = cachePerRecord((name, record, { maintenance, place: cutover }) => {
     const app = buildCaddyApp(name, record, maintenance, node, cutover);
     // For an app on another node, only check that it renders. Its text is not needed here.
@@ -100,12 +105,12 @@ export function createAppPartsBuilder({
     return parts;
   }
 
-  return (view, last) => {
+  return (view, last, bridges = []) => {
     const all: AppParts = { caddy: new Map(), haproxy: new Map(), heldBack: new Set() };
     for (const app of view.apps) addParts(all, app.name, partsOfApp(view, app), last);
     addSharedHosts(all, view, node);
     addExactHosts(all.caddy, view, node);
-    confineUpstreams(all, view, { node, range: settings.proxyNetworks });
+    confineUpstreams(all, view, { node, range: settings.proxyNetworks, bridges });
     return { ...all, caddy: localSites(all.caddy, view, node) };
   };
 }

@@ -3,6 +3,7 @@ import { SWARM_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { QuarantinedPart } from '../cluster/served.ts';
 import type { ClusterView } from '../cluster/view.ts';
+import type { NetworkSubnet } from '../docker/networks.ts';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { haveSameItems, incrementalFlatMap } from '../lib/incremental.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
@@ -71,6 +72,8 @@ export interface ApplierDeps {
   nodeTls?: NodeTlsSource;
   /** Prepares the node for the ports in a view, and returns the settings for them. Default: no settings. */
   portSettings?: (view: ClusterView, signal: AbortSignal) => Promise<PortSettings>;
+  /** Returns the subnets of the node's bridge networks. Default: none. */
+  bridgeSubnets?: () => readonly NetworkSubnet[];
   /** If absent, no requests are diverted. */
   diversions?: Diversions;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */
@@ -261,7 +264,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     },
     show: async (view, app) => {
       const last = good ?? (await goodParts.load());
-      const parts = renderers.partsOf(view, last);
+      const parts = renderers.partsOf(view, last, deps.bridgeSubnets?.());
       const swarm = resolveSwarmKeys(view, withoutRejectedParts(parts.haproxy, rejectedRoutes), last.haproxy);
       const desired = {
         caddy: partsOrLastGood(parts.caddy, withCurrentProtection(last.caddy, view)),
@@ -312,7 +315,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         good = { ...good, haproxy: new Map(domainsOnly) };
         await haproxyTarget(view, signal, outdated).applyUnvalidated(good.haproxy);
       }
-      const parts = renderers.partsOf(view, good);
+      const parts = renderers.partsOf(view, good, deps.bridgeSubnets?.());
       await diversions?.set(remainingDiversions(good, parts));
       const forCaddy = caddyTarget(signal, outdated);
       const forHaproxy = haproxyTarget(view, signal, outdated);

@@ -1,9 +1,13 @@
-// Caddy is on the proxy networks of all apps, and HAProxy reaches them from the node. A handwritten route of
-// another app could therefore publish a private container. Its name is looked up on the shared network only.
+// Caddy is on the proxy networks of all apps, and HAProxy reaches every network from the node. A handwritten route
+// of another app could therefore publish a private container. Its name is looked up on the shared network only.
+
 import { isIP } from 'node:net';
+import { isManagedNetwork } from '../access/people.ts';
+import { projectOf } from '../app/identity.ts';
 import { isPrivateNameOf, namesAppNetwork, privateAppsOn, SHARED_NAME_SUFFIX } from '../app/private-names.ts';
 import type { NamedRecord } from '../app/record.ts';
 import { type ClusterView, recordedAppsIn, recordOf } from '../cluster/view.ts';
+import type { NetworkSubnet } from '../docker/networks.ts';
 import { unlessInvalid } from '../lib/errors.ts';
 import { isInNetworks } from '../lib/ip-addresses.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
@@ -13,6 +17,7 @@ import { type ProxyTarget, withProxyTargets } from '../render/caddyfile/proxy-ta
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { linkIdInServerName } from '../render/haproxy/links.ts';
 import { withServerHosts } from '../render/haproxy/server-hosts.ts';
+import { withNextSites } from './cutover/next-sites.ts';
 import type { PartOrError } from './quarantine.ts';
 
 /** Replaces an address that cannot be limited to the shared network. */
@@ -37,25 +42,37 @@ const serverHostsOf = memoizeByObject(({ haproxy = {} }: HaproxyApp): string[] =
 });
 
 /**
- * Keeps the routes of this node's apps from the proxy networks of other apps.
+ * Keeps the routes of this node's apps from the networks of other apps.
  * @param parts of all apps in the cluster; changed in place
  * @param range the addresses of the proxy networks
+ * @param bridges the subnets that exist on the node
  */
 export function confineUpstreams(
   parts: { caddy: Map<string, PartOrError<CaddyApp>>; haproxy: Map<string, PartOrError<HaproxyApp>> },
   view: ClusterView,
-  { node, range }: { node: string; range: string | undefined },
+  { node, range, bridges }: { node: string; range: string | undefined; bridges: readonly NetworkSubnet[] },
 ): void {
   let privateApps: NamedRecord[] | undefined;
+  // The containers of a first deploy run before the app has a record.
+  const listPrivateApps = () => (privateApps ??= privateAppsOn(node, recordedAppsIn(withNextSites(view))));
+
+  function isPrivateAddress(app: string, address: string): boolean {
+    if (range && isInNetworks(address, [range])) return true;
+    const bridge = bridges.find(({ subnet }) => isInNetworks(address, [subnet]));
+    if (bridge === undefined || address === bridge.gateway) return false;
+    if (isManagedNetwork(bridge.network)) return true;
+    return listPrivateApps().some(({ name }) => name !== app && projectOf(name) === bridge.project);
+  }
+
   function confinedHost(app: string, host: string): string | undefined {
     const address = host.replace(/^\[(.*)\]$/, '$1');
-    if (isIP(address)) return range && isInNetworks(address, [range]) ? UNREACHABLE_HOST : undefined;
+    if (isIP(address)) return isPrivateAddress(app, address) ? UNREACHABLE_HOST : undefined;
     if (Object.values(recordOf(view, app)?.ct ?? {}).some((own) => own.toLowerCase() === host))
       return undefined;
     if (linkIdInServerName(host) || namesAppNetwork(host)) return UNREACHABLE_HOST;
-    privateApps ??= privateAppsOn(node, recordedAppsIn(view));
     const isPrivate =
-      CONTAINER_ID.test(host) || privateApps.some((each) => each.name !== app && isPrivateNameOf(each, host));
+      CONTAINER_ID.test(host) ||
+      listPrivateApps().some((each) => each.name !== app && isPrivateNameOf(each, host));
     return isPrivate ? `${host}${SHARED_NAME_SUFFIX}` : undefined;
   }
 

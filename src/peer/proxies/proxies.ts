@@ -54,6 +54,7 @@ import { saveSoon } from '../../proxy/save-soon.ts';
 import { linkIdInServerName } from '../../render/haproxy/links.ts';
 import { localNetworksMapPath } from '../../render/haproxy/published-ports.ts';
 import type { TlsKeys } from '../../rpc/tls.ts';
+import { openBridgeSubnets } from './bridge-subnets.ts';
 import { createClientAddresses } from './client-addresses/client-addresses.ts';
 import { createInFlightCounter } from './in-flight.ts';
 import { createLegacyConfigWarner } from './legacy-config-warnings.ts';
@@ -162,8 +163,10 @@ export async function startProxies(deps: {
     mapPath: localNetworksMapPath(paths.haproxy),
     logger,
   });
+  const bridgeSubnets = await openBridgeSubnets(engine, { logger, signal });
   const applier = createApplier({
     nodeTls,
+    bridgeSubnets: bridgeSubnets.get,
     portSettings: async (next, until) => ({
       olderNodes: deps.olderNodes.get(),
       publishedSource: await clientAddresses.prepare(next, until),
@@ -248,6 +251,7 @@ export async function startProxies(deps: {
 
   const negotiating = nodeTls.run(routes.refresh, signal);
   const routingReplies = clientAddresses.run(routes.refresh, signal);
+  const listingSubnets = bridgeSubnets.run(routes.refresh);
   deps.olderNodes.subscribe(routes.refresh);
 
   const firstView = Promise.withResolvers<void>();
@@ -290,6 +294,7 @@ export async function startProxies(deps: {
         logger.error({ hint }, "HAProxy does not start. Retrying without the apps' HAPROXY sections.");
         routes.reapply();
       }
+      bridgeSubnets.setContainers(containers);
       clientAddresses.setContainers(containers);
       routes.containers(containers);
       deps.onContainers(containers);
@@ -361,7 +366,14 @@ export async function startProxies(deps: {
       },
     },
     close: async () => {
-      await Promise.allSettled([following, watching, refreshing, negotiating, routingReplies]);
+      await Promise.allSettled([
+        following,
+        watching,
+        refreshing,
+        negotiating,
+        listingSubnets,
+        routingReplies,
+      ]);
       await dnsServer.close();
       await holdServer.close();
       await permissionServer.close();

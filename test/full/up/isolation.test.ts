@@ -124,7 +124,9 @@ it("does not let another app's handwritten routes lead to its containers", async
     frontend: { mode: 'tcp', bind: [`*:${port}`] },
     backends: [{ port: 8000, peer_port: port + 10, server_option: 'backup', options }],
   });
-  const HAPROXY = dump({ 'gateway-db': backend(18_712, ['server db wiki-wikidb-1:8000']) });
+  const addresses = await listOf('wiki-wikidb-1', '.IPAddress');
+  const servers = addresses.map((address, index) => `server db${index} ${address}:8000`);
+  const HAPROXY = dump({ 'gateway-db': backend(18_712, ['server db wiki-wikidb-1:8000', ...servers]) });
   await gateway.write(
     project({ web: service({ environment: { CADDYFILE, HAPROXY }, networks: ['cluster_default'] }) }, SHARED),
   );
@@ -135,8 +137,38 @@ it("does not let another app's handwritten routes lead to its containers", async
   // Only the gateway's own container is left in the backend.
   const rendered = await must('node1', 'cat', '/var/lib/covey/haproxy/haproxy.cfg');
   expect(rendered).toContain('server db wiki-wikidb-1.cluster_default:8000');
-  expect(await (await openConnection(18_712))()).toContain('200 OK');
+  expect(addresses).toHaveLength(2);
+  for (const address of addresses) expect(rendered).not.toContain(`${address}:8000`);
+  const gateways = await listOf('wiki-wikidb-1', '.Gateway');
+  const response = await (await openConnection(18_712))();
+  expect(response).toContain('200 OK');
+  expect(gateways).not.toContain(response.split('\r\n').at(-1));
   expect(await reachableFrom('gateway-web-1', await wikiHosts())).toEqual([]);
+});
+
+it('lets the host network reach a container as under plain Compose, and no other network', async () => {
+  const compose = ['docker', 'compose', '--project-name', 'plain', '--project-directory', '/tmp/plain'];
+  const files = project({
+    db: service(),
+    monitor: { ...service(), network_mode: 'host', command: ['sleep', '600'], expose: [] },
+  });
+  await must('node1', 'mkdir', '-p', '/tmp/plain');
+  for (const [name, text] of Object.entries(files))
+    await must('node1', 'sh', '-c', 'printf %s "$1" > "$2"', 'sh', text, `/tmp/plain/${name}`);
+  await must('node1', ...compose, 'up', '--detach');
+  try {
+    const plain = await listOf('plain-db-1', '.IPAddress');
+    await eventually(
+      () => reachableFrom('plain-monitor-1', plain),
+      (hosts) => hosts.length === 1,
+    );
+    expect(await reachableFrom('gateway-web-1', plain)).toEqual([]);
+    const managed = await listOf('wiki-wikidb-1', '.IPAddress');
+    expect(await reachableFrom('plain-monitor-1', managed)).toEqual(managed);
+    expect(await reachableFrom('plain-db-1', managed)).toEqual([]);
+  } finally {
+    await must('node1', ...compose, 'down', '--timeout', '0');
+  }
 });
 
 it("keeps the proxy's address through a move and a new container of Caddy", async () => {

@@ -12,13 +12,22 @@ const wiki = {
   caddyfile: siteOf('wiki', 'reverse_proxy wiki-pages-1:80'),
 };
 
+const bridges = [
+  { network: 'wiki_default', project: 'wiki', subnet: '172.18.0.0/22', gateway: '172.18.0.1' },
+  { network: 'wiki_default', project: 'wiki', subnet: 'fd00:1::/64', gateway: 'fd00:1::1' },
+  { network: 'covey-proxy-wiki', subnet: '172.19.0.0/16', gateway: '172.19.0.1' },
+  { network: 'gateway_default', project: 'gateway', subnet: '172.18.4.0/22', gateway: '172.18.4.1' },
+  { network: 'other_default', project: 'other', subnet: '172.20.0.0/16', gateway: '172.20.0.1' },
+  { network: 'cluster_default', subnet: '172.29.0.0/16', gateway: '172.29.0.1' },
+].map((each) => ({ ...each, isBridge: true }));
+
 /** Returns the parts that node n1 applies for an app with these routes, next to `wiki`. */
 function partsOf(routes: object, neighbor: object = wiki) {
   const gateway = { ...recordOnFirstNode('gateway'), ct: { web: 'gateway-web-1' }, ...routes };
   const settings = { internalCa: true, proxyNetworks: '172.16.128.0/17' };
   const build = createAppPartsBuilder({ node: 'n1', settings, caddyText: () => '', haproxyText: () => '' });
   const view = viewOfRecords(new Map(Object.entries({ gateway, wiki: { ...neighbor } })));
-  const { caddy, haproxy } = build(view, { caddy: new Map(), haproxy: new Map() });
+  const { caddy, haproxy } = build(view, { caddy: new Map(), haproxy: new Map() }, bridges);
   const partIn = (part: unknown) => Object(part).value;
   expect(partIn(caddy.get('wiki'))?.caddyfile ?? wiki.caddyfile).toBe(wiki.caddyfile);
   return { ...partIn(haproxy.get('gateway')), caddyfile: partIn(caddy.get('gateway')).caddyfile };
@@ -61,6 +70,16 @@ it.each([
   ],
   ['server a ipv4@172.16.130.2:5432', `server a ipv4@${UNREACHABLE}:5432`],
   [`server a ${'a'.repeat(32)}.link.covey:5432`, `server a ${UNREACHABLE}:5432`],
+  ['server a 172.18.0.2:5432', `server a ${UNREACHABLE}:5432`],
+  ['server a [::ffff:172.18.0.2]:5432', `server a ${UNREACHABLE}:5432`],
+  ['server a [fd00:1::2]:5432', `server a ${UNREACHABLE}:5432`],
+  ['server a fd00:1::2:5432', `server a ${UNREACHABLE}:5432`],
+  ['server a 172.19.0.2:5432', `server a ${UNREACHABLE}:5432`],
+  // The node, the app's own network, a plain Compose project, the shared network and another machine.
+  ...['172.18.0.1', '172.18.4.2', '172.20.0.2', '172.29.0.9', '172.21.0.2'].map((address) => [
+    `server a ${address}:5432`,
+    `server a ${address}:5432`,
+  ]),
   ['server a "db.example.org:5432"', 'server a "db.example.org:5432"'],
 ])('applies the HAPROXY line %j as %j', (line, expected) => {
   const backend = { port: 1, peer_port: 2223, ct: 'gateway-web-1', options: [line] };
