@@ -2,6 +2,7 @@ import {
   BEFORE_COPY_LABEL,
   BEFORE_DEPLOY_LABEL,
   bySnapshotDate,
+  RETURNED_LABEL,
   type SnapshotName,
 } from './snapshot-name.ts';
 
@@ -34,6 +35,6 @@ export function selectExpiredLabeledSnapshots(snapshots: readonly SnapshotName[]
   };
   return [
     ...snapshots.filter((each) => each.kind === 'part' && isOld(each)),
-    ...[BEFORE_COPY_LABEL, BEFORE_DEPLOY_LABEL].flatMap(expiredWith),
+    ...[BEFORE_COPY_LABEL, BEFORE_DEPLOY_LABEL, RETURNED_LABEL].flatMap(expiredWith),
   ].map(({ name }) => name);
 }

@@ -39,6 +39,9 @@ export const BEFORE_COPY_LABEL = 'before-copy';
  */
 export const BEFORE_DEPLOY_LABEL = 'before-deploy';
 
+/** Labels the data that the undo of a move has brought back from the new master. These expire too. */
+export const RETURNED_LABEL = 'returned';
+
 /** Labels the data that a volume had when it was removed or another node's data replaced it. */
 export const REMOVED_LABEL = 'removed';
 

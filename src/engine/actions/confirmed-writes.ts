@@ -6,12 +6,11 @@ import { z } from 'zod';
 import { readPinnedModel } from '../../docker/compose/release-files.ts';
 import { taskServicesOf } from '../../docker/compose/start-conditions.ts';
 import type { Container } from '../../docker/engine.ts';
-import { subvolumeExists } from '../../volumes/replace.ts';
-import { BEFORE_DEPLOY_LABEL, DISCARDED_LABEL } from '../../volumes/snapshot-name.ts';
-import type { VolumeStore } from '../../volumes/store.ts';
+import { DISCARDED_LABEL } from '../../volumes/snapshot-name.ts';
 import { isVolumeAsCreated, snapshotIfOnlyCopy } from '../../volumes/unchanged.ts';
 import { type StepResults, snapshotResult } from '../results.ts';
-import { copyToSafetySnapshot } from './last-state.ts';
+import { keepCurrentData } from './current-data.ts';
+import { saveMovedWrites } from './moved-writes.ts';
 import { servicesOf } from './partial/kept-data.ts';
 import { isConfinedToApp, isStore } from './partial/stores.ts';
 import { UNDO_GRACE_SECONDS } from './stop-containers.ts';
@@ -24,6 +23,8 @@ export const confirmedWritesSchema = z.object({
   discarded: z.array(z.string()),
   /** The step whose snapshots the undo restores only if nothing can have been confirmed. */
   snapshotStep: z.string().optional(),
+  /** That step has sent the snapshots from the old master of a move. See moved-writes.ts. */
+  isMove: z.boolean().optional(),
   /** Its result. The coordinator fills this in for the undo. */
   snapshots: z.record(z.string(), z.string()).optional(),
 });
@@ -40,16 +41,17 @@ export async function protectConfirmedWrites(
   release: ConfirmedWrites & { folder: string; project: string },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { folder, project, discarded, snapshots = {} } = release;
+  const { folder, project, discarded, isMove, snapshots = {} } = release;
   const all = await engine.containers({ project, signal });
   const started = all.filter(
     ({ workingDir, state, oneOff }) => workingDir === folder && !oneOff && state !== 'created',
   );
   const writers = await findConfirmingServices(started, release);
   if (writers.length === 0) return [];
-  await keepCurrentData(store, snapshots, signal);
+  if (!isMove) await keepCurrentData(store, snapshots, signal);
   const options = { graceSeconds: UNDO_GRACE_SECONDS, signal };
   await Promise.all(started.map(({ id }) => engine.stopContainer(id, options)));
+  if (isMove) await saveMovedWrites(store, snapshots, signal);
   const saved: string[] = [];
   for (const volume of discarded) {
     if (!(await store.exists(volume)) || (await isVolumeAsCreated(store, volume, { signal }))) continue;
@@ -75,25 +77,4 @@ async function findConfirmingServices(
     !published.includes(container.service) &&
     isConfinedToApp({ model, dir: folder }, container.service);
   return servicesOf(started.filter((each) => !tasks.includes(each.service) && !isPrivateStore(each)));
-}
-
-/** Decides that the undo does not restore the snapshots. Their `+before-deploy` copies record the decision. */
-export async function keepCurrentData(
-  store: VolumeStore,
-  snapshots: Readonly<Record<string, string>>,
-  signal: AbortSignal,
-): Promise<void> {
-  for (const name of Object.values(snapshots))
-    await copyToSafetySnapshot(store, name, BEFORE_DEPLOY_LABEL, signal);
-}
-
-/** Whether `keepCurrentData` was called with these snapshots. */
-export async function isCurrentDataKept(
-  store: VolumeStore,
-  snapshots: Readonly<Record<string, string>>,
-): Promise<boolean> {
-  const copies = Object.values(snapshots).map((name) =>
-    store.snapshotPath(`${name}@+${BEFORE_DEPLOY_LABEL}`),
-  );
-  return (await Promise.all(copies.map((path) => subvolumeExists(path)))).includes(true);
 }

@@ -5,7 +5,7 @@ import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
 import type { ReportStepProgress } from './action.ts';
-import { isCurrentDataKept, keepCurrentData } from './confirmed-writes.ts';
+import { isCurrentDataKept, keepCurrentData } from './current-data.ts';
 import { defineNodeStep } from './kind.ts';
 import {
   countersField,

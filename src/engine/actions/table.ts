@@ -33,6 +33,7 @@ import { type CoordinatorStepKind, type NodeStepKind, releaseLocationFields } fr
 import { saveLastStateStep } from './last-state.ts';
 import { haltStep, restartStep, resumeStep } from './lifecycle.ts';
 import { linksStep, pauseClientsStep } from './links.ts';
+import { takeBackStep } from './moved-writes.ts';
 import { compareStep } from './partial/compare.ts';
 import { detachStep, prepareStep } from './partial/prepare.ts';
 import { baselineStep } from './readiness/baseline.ts';
@@ -78,6 +79,7 @@ export const volumeSteps = stepGroup(
   promoteStep,
   cloneStep,
   adoptStep,
+  takeBackStep,
   importStep,
   seedStep,
   copyStep,

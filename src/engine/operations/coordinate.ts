@@ -12,6 +12,7 @@ import { retry } from '../../lib/retry.ts';
 import { timeoutSignal } from '../../lib/timeout.ts';
 import type { CoordinatorDeps, CoordinatorOptions, ReportStepProgress } from '../actions/action.ts';
 import { stepKindOf } from '../actions/table.ts';
+import { undoRemarksOf } from '../actions/volume-undo.ts';
 import type { EngineContext } from '../context.ts';
 import type { Journal } from '../journal.ts';
 import type { ActionKind } from '../plan.ts';
@@ -19,6 +20,7 @@ import type { Performer } from '../runner.ts';
 import { commitWrites, type RecordChange, recordUpdateOf } from './change.ts';
 import { createRequestHold, describeUnconfirmedNodes, findUnconfirmedNodes } from './hold.ts';
 import { createMaintenanceSwitch } from './maintenance.ts';
+import { returnMovedWrites } from './moved-writes.ts';
 import { recheckQuota } from './ownership.ts';
 import { revokeLease } from './revoke-lease.ts';
 import { preventSecondWriter } from './second-writer.ts';
@@ -244,7 +246,9 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
         if (step.action.kind === 'stop' && step.action.running) await hold.withdrawNextSites(options.signal);
         await preventSecondWriter(deps, context, step, options);
         const action = kind.fillUndo?.(step.action, journal.results()) ?? step.action;
-        return performer.undo({ ...step, action }, result, options);
+        const filled = { ...step, action };
+        const remarks = await returnMovedWrites(context, filled, options);
+        return [...remarks, ...undoRemarksOf(await performer.undo(filled, result, options))];
       },
     } satisfies Performer,
   };

@@ -38,11 +38,13 @@ const publishedServicesOf = ({ survey, release }: Pick<DeployBase, 'survey' | 'r
 
 /** Whether the previous release can get the current data if the replacement of all services fails. */
 export function keepsConfirmedWrites(input: FullReplacementInput): boolean {
-  const { existing, record, data, conversions, survey } = input;
+  const { existing, record, data, conversions, survey, oldSurvey = survey } = input;
   const old = existing?.record;
   if (!old || ![old, record].every((each) => appModelOf(each).keepsConfirmedWrites)) return false;
   const keepsVolumes = data.from === 'volumes' && !conversions && volumesToImport(input).length === 0;
-  return keepsVolumes && old.master === record.master && survey.running && !old.balanced && !record.balanced;
+  // On the new master, no undo separates the volumes that the release has merged.
+  const canReturn = old.master === record.master || extendedVolumesOf(input).length === 0;
+  return keepsVolumes && canReturn && oldSurvey.running && !old.balanced && !record.balanced;
 }
 
 /** Returns the field of the `stop` step of all services that lets its undo try the current data first. */
@@ -53,9 +55,9 @@ export function previousReleaseFieldOf(input: FullReplacementInput, old: AppReco
     services,
     restarts: services,
     next: input.releaseDir,
-    tasks: finishedServicesOf(services, input.survey),
+    tasks: restartFieldsOf(input, old).tasks,
     sites: upstreamsOf(old),
-    snapshotStep: `snapshot@${old.master}`,
+    snapshotStep: `${old.master === input.record.master ? 'snapshot' : 'send'}@${old.master}`,
   };
   return { previous };
 }
@@ -71,18 +73,21 @@ export function confirmedWritesFieldOf(
 ): { writes: ConfirmedWrites } | undefined {
   const { existing, record, jointlyWritten = [] } = input;
   if (!existing || record.trial || !appModelOf(record).keepsConfirmedWrites) return undefined;
-  const snapshotStep = steps.find(isConditionalSnapshot)?.id;
+  const stop = steps.map(({ action }) => action).find((action) => action.kind === 'stop');
+  const finalSend = stop?.movesTo === undefined ? undefined : stop.previous?.snapshotStep;
+  const snapshotStep = finalSend ?? steps.find(isConditionalSnapshot)?.id;
   const reverted = steps.flatMap(({ action }) =>
-    action.kind === 'adopt' || (action.kind === 'snapshot' && !action.keepsConfirmedWrites)
+    (action.kind === 'adopt' && !finalSend) || (action.kind === 'snapshot' && !action.keepsConfirmedWrites)
       ? action.volumes
       : [],
   );
   const discarded = [...new Set([...newVolumes, ...reverted, ...extendedVolumesOf(input)])].filter(
     (volume) => !jointlyWritten.includes(volume),
   );
-  return {
-    writes: { published: publishedServicesOf(input), discarded, ...(snapshotStep && { snapshotStep }) },
-  };
+  const writes: ConfirmedWrites = { published: publishedServicesOf(input), discarded };
+  if (snapshotStep) writes.snapshotStep = snapshotStep;
+  if (finalSend) writes.isMove = true;
+  return { writes };
 }
 
 /**

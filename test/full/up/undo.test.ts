@@ -230,6 +230,49 @@ describe('if a worker is replaced', () => {
   });
 });
 
+describe('if a move fails', () => {
+  const hasWorker = true;
+  const discardedOn = async (node: string) =>
+    linesOf(await must(node, 'ls', '/var/lib/buttervolume/snapshots')).filter(
+      (name) => name.startsWith(`${APP}_`) && name.endsWith('@+discarded'),
+    );
+  const mailOfSecondNode = async () => linesOf(await must('node2', 'cat', MAIL_LOG));
+
+  beforeAll(async () => {
+    await must('node2', 'mkdir', '-p', '/etc/undo-test');
+    await must('node2', 'docker', 'volume', 'create', OUTSIDE);
+    await deploy({ hasWorker });
+  });
+  afterAll(async () => {
+    await must('node2', 'rm', '-r', '/etc/undo-test');
+    await must('node2', 'docker', 'volume', 'rm', OUTSIDE);
+    await must('node1', 'truncate', '--size=0', MAIL_LOG);
+  });
+
+  it('brings back what a worker has confirmed on the new master', async () => {
+    const output = await deploy({ hasWorker, broken: 'sleep 3' }, '--master', 'node2');
+    const confirmed = await mailOfSecondNode();
+    expect(confirmed, output).not.toEqual([]);
+    expect(await rowsOf('mail'), output).toEqual(expect.arrayContaining(confirmed));
+    expect(await lostMail()).toEqual([]);
+    expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
+    expect(output).toContain('node1 got the writes back from node2');
+    expect([await discardedOn('node1'), await discardedOn('node2')]).toEqual([[], []]);
+  });
+
+  it('restores the snapshot if the old release does not work on that data', async () => {
+    const release = { hasWorker, broken: 'sleep 3', migration: 'drop table notes' };
+    const earlier = await rowsOf('mail');
+    const output = await deploy(release, '--master', 'node2');
+    expect(await fetchPage('node3', HOST, '/'), output).toBe('first\n');
+    expect(await rowsOf('mail')).toEqual(expect.arrayContaining(earlier));
+    const saved = await discardedOn('node1');
+    expect([saved.length, await discardedOn('node2')], output).toEqual([1, []]);
+    expect(suggestionIn(output, 'snapshot restore')).toContain(saved[0]);
+    await laptop.covey(APP, 'snapshot', 'remove', ...saved, '--yes');
+  });
+});
+
 describe('if a worker keeps running', () => {
   const hasWorker = true;
   beforeAll(() => deploy({ hasWorker }).then(() => undefined));

@@ -13,9 +13,10 @@ import { BEFORE_DEPLOY_LABEL, DISCARDED_LABEL } from '../../../volumes/snapshot-
 import { isSnapshotOfCurrentVolume } from '../../../volumes/unchanged.ts';
 import { type StepResults, snapshotResult } from '../../results.ts';
 import type { ActionOptions } from '../action.ts';
-import { isCurrentDataKept } from '../confirmed-writes.ts';
+import { isCurrentDataKept } from '../current-data.ts';
 import { type HealthDeps, siteUpstreamsSchema, waitUntilUp } from '../health.ts';
 import { copyToSafetySnapshot } from '../last-state.ts';
+import { returnedMarkerOf } from '../moved-writes.ts';
 import {
   baselineFieldOf,
   baselineSchema,
@@ -161,8 +162,10 @@ async function findUnrestored(
   signal: AbortSignal,
 ): Promise<string[]> {
   const volumes: string[] = [];
-  for (const [volume, name] of Object.entries(snapshots))
-    if (await isSnapshotOfCurrentVolume(store, volume, name, { signal })) volumes.push(volume);
+  for (const [volume, name] of Object.entries(snapshots)) {
+    const isCurrent = (snapshot: string) => isSnapshotOfCurrentVolume(store, volume, snapshot, { signal });
+    if ((await isCurrent(name)) || (await isCurrent(returnedMarkerOf(name)))) volumes.push(volume);
+  }
   return volumes;
 }
 
