@@ -3,7 +3,7 @@ import type { AppRecord, NamedRecord } from '../app/record.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import { nodeReportOf } from './node-reports.ts';
 
-/** Whether an app of 0.5.0 or from an import still mounts its release directory, which is not replicated. */
+/** Whether an app of 0.5.0, or one whose import is about to finish, still mounts its release directory, which is not replicated. */
 export function writesIntoRelease(record: AppRecord): boolean {
   const settings = userSettingsOf(record);
   return Boolean(settings && !settings.whole_mounts && !record.trial && !record.importing);

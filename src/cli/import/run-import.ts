@@ -26,6 +26,7 @@ import {
   createDataRounds,
   createImportedApp,
   type DataRounds,
+  replicateWholeMounts,
   startImportedApp,
 } from './transfer/transfer.ts';
 
@@ -47,6 +48,7 @@ export async function runImport(command: Command, typed: string, flags: ImportFl
       const earlier = await settleEarlierStop(found, oldApp, reconnect);
       if (earlier.state !== 'finished')
         return await importProject(earlier.state === 'undone' ? await open() : found, reconnect);
+      await replicateWholeMounts(found, earlier.app);
       const { restartCommand } = oldApp;
       await reportImport(found, {
         app: earlier.app,
@@ -110,6 +112,7 @@ async function importProject(context: ImportContext, reconnect: Reconnect): Prom
     const outcome = flags.rehearse
       ? await whileOldAppRuns(finishRehearsal(context, { plan, rounds, pause: choice.pause }))
       : await takeOver(context, { plan, oldApp, reconnect, copyRest });
+    await replicateWholeMounts(context, app);
     const { restartCommand } = oldApp;
     await reportImport(context, { ...outcome, app, sentBytes: rounds.sentBytes(), restartCommand });
   } finally {

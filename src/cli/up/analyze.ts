@@ -59,7 +59,7 @@ export async function analyzeDirectory(
 
   const analyze = async (changes: DirectoryAnalysis['changes']): Promise<DirectoryAnalysis> => {
     const { name, driver, owner, limits, baseDomain } = app;
-    // An import copies directories only. The first `covey up` afterwards protects the data files.
+    // An import copies directories only. Its last deploy protects the other files.
     const changed = {
       ...changeSettings(current, changes),
       finds_data_files: !app.isImport,

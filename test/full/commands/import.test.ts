@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type PlainHost, startPlainHost } from '../../../lab/plain-host.ts';
 import { root } from '../../../lab/settings.ts';
-import { eventually } from '../../e2e/support.ts';
+import { eventually, must } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, findLeaks, type Laptop, postForm, removeApp } from '../../e2e/up/laptop.ts';
 import { ensureImage } from '../../real-apps/images.ts';
 
@@ -20,6 +20,7 @@ const COMPOSE = `services:
     build: web
     restart: on-failure:2
     ports: ["8000:8000"]
+    volumes: [./tools:/tools]
     environment:
       DATABASE: postgresql://\${DB_USER}:\${DB_PASSWORD}@db/\${DB_USER}
     depends_on:
@@ -101,6 +102,7 @@ beforeAll(async () => {
   for (const path of ['web/Dockerfile', 'web/guestbook.py', 'db/Dockerfile', 'db/entrypoint.sh'])
     await old.write(DIRECTORY, { [path]: await readFile(join(root, 'examples/guestbook', path), 'utf8') });
   await old.write(DIRECTORY, { 'compose.yaml': COMPOSE, '.env': `DB_PASSWORD=${PASSWORD}\n` });
+  await old.write(DIRECTORY, { 'tools/report.py': 'print(1)\n', 'tools/package.json': '{}\n' });
   // Compose builds no image that exists, and a build on a fresh host would have no cache.
   for (const service of ['web', 'db'] as const) {
     const tag = await ensureImage(`guestbook-${service}`);
@@ -110,6 +112,7 @@ beforeAll(async () => {
   const compose = ['env', 'DB_USER=ledger', 'docker', 'compose', '--project-directory', DIRECTORY];
   await old.exec([...compose, 'up', '--detach', '--wait'], { timeout: 480_000 });
   await old.exec(['docker', 'exec', 'ledger-db-1', 'sh', '-c', 'echo yesterday > /dumps/last']);
+  await old.exec(['docker', 'exec', '-u', '0', 'ledger-web-1', 'sh', '-c', 'echo old > /tools/audit.log']);
   // The cluster can run the app only with the image that the old host has.
   await old.write(DIRECTORY, { 'web/Dockerfile': 'FROM debian:trixie-slim\nRUN false\n' });
   writing = writeRows();
@@ -148,6 +151,24 @@ it('resumes after it was killed with the old app stopped, and loses no acknowled
   expect(await laptop.covey('', 'exec', APP, 'db', '--', 'cat', '/dumps/last')).toContain('yesterday');
   await postForm(hostOf(APP), '/notes', 'in the cluster');
   expect(await findLeaks(PASSWORD)).toEqual([]);
+});
+
+it('replicates the files that the app writes next to its code, without a further deploy', async () => {
+  await must(
+    'node1',
+    'docker',
+    'exec',
+    '-u',
+    '0',
+    'ledger-web-1',
+    'sh',
+    '-c',
+    'echo new >> /tools/audit.log',
+  );
+  await laptop.covey('', 'move', APP, '--to', 'node2', '--replica', 'node1');
+  expect(await must('node2', 'docker', 'exec', 'ledger-web-1', 'cat', '/tools/audit.log')).toMatch(
+    /^old\nnew\n?$/,
+  );
 });
 
 it('leaves the old app stopped and complete, so that the user can go back', async () => {

@@ -74,6 +74,7 @@ test('a rehearsal copies the project under another name, and its pause ends', as
         files: [{ path: '.env' }],
       },
     },
+    { app: 'shop-rehearsal', source: null, import: null },
   ]);
   expect(await temporaryFiles()).toEqual([]);
 });
@@ -126,7 +127,8 @@ test('the same command resumes, and copies the writes made during the shutdown a
   expect(await host.states()).toEqual(STOPPED);
   for (const path of ['./data', 'web:/state'])
     expect(await copiedLog(path)).toBe('started\nstopped\n'.repeat(4));
-  expect(new Set(cluster.requests.map(({ source }) => source?.upload)).size).toBe(2);
+  expect(new Set(cluster.requests.flatMap(({ source }) => source?.upload ?? [])).size).toBe(2);
+  expect(cluster.requests.at(-1)).toMatchObject({ app: 'shop', source: null, import: null });
 });
 
 test('repeating a finished import leaves the old app stopped', async () => {

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { formatSize } from '../../../lib/bytes.ts';
-import { asCoveyError } from '../../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { joinSentences } from '../../../lib/output-block.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
 import { runOperationOnPeer } from '../../operate.ts';
 import { countText, printJson } from '../../output.ts';
@@ -132,6 +133,24 @@ export async function startImportedApp(
     if (isRejection && result.plan === undefined) onRefused?.();
     throw thrown;
   }
+}
+
+/**
+ * Deploys the imported app once more, with the same source and images. The import fills one volume for each
+ * directory, and this deploy gives the app the volumes that `covey up` would have created.
+ * Errors: those of the deploy, after which the app keeps running as it was imported.
+ */
+export async function replicateWholeMounts({ session, flags }: ImportContext, app: string): Promise<void> {
+  printNote(session, `Moving the remaining files that ${app} can write into its volumes.`);
+  const request = { app, share: flags.share ?? [], wait: true, requestId: randomUUID() };
+  await runOperationOnPeer(session, clusterMethods.Up, request).catch((thrown) => {
+    const error = asCoveyError(thrown);
+    const state = `${app} has been imported and runs in the cluster, but the files that it writes next to its code are not replicated yet.`;
+    throw new CoveyError(error.code, joinSentences([error.message, state]), {
+      cause: error,
+      hint: `${error.hint ?? 'Fix the cause.'} Then ${flags.rehearse ? 'destroy the copy, and ' : ''}run the same command again.`,
+    });
+  });
 }
 
 /**

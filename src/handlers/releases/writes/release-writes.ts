@@ -62,7 +62,7 @@ function unconvertedNotices({ name: app, record }: NamedRecord): Problem[] {
     statusProblem('release-writes', {
       app,
       node: record.master,
-      message: `${app} has not been deployed since its import or the upgrade to 0.6.0. Files that it writes next to its code are not replicated or backed up.`,
+      message: `${app} has not been deployed since the upgrade to 0.6.0. Files that it writes next to its code are not replicated or backed up.`,
       fix: `After all nodes are upgraded, deploy it once with \`covey up\` or \`covey app update ${app}\`.`,
     }),
   ];
