@@ -1,8 +1,10 @@
 // Follows the README from one server to two and a witness. Each test continues the previous one.
 // The lab installs the machines itself. ../systemd/growth.test.ts runs `cluster init` and `node add`.
+
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import type { StatusReply__Output as StatusReply } from '../../../src/generated/covey/v1/StatusReply.ts';
+import { readLog } from '../../e2e/container-log.ts';
 import { startSftpStore } from '../../e2e/sftp-store.ts';
 import { eventually, must, requestVia, rootCertificate, runOn } from '../../e2e/support.ts';
 import { startTraffic } from '../../e2e/traffic.ts';
@@ -192,6 +194,20 @@ it('a second server gets a replica of the app, without a restart', async () => {
   expect(await covey(['status'])).toContain('covey cluster recover');
 });
 
+it.for(['node2', 'node1'])(
+  'two servers replicate while Consul is down on %s',
+  async (node, { onTestFinished }) => {
+    const inContainer = ['docker', 'exec', 'shop-web-1', 'sh', '-c'];
+    onTestFinished(async () => {
+      await must(node, 'docker', 'start', 'covey-consul');
+      await waitUntilHealthy({ shop: { slave: 'node2' } });
+    }, 120_000);
+    await must(node, 'docker', 'kill', 'covey-consul');
+    await must('node1', ...inContainer, `echo text=without-${node} > /data/outage`);
+    await waitForReplicaOf(`without-${node}`, 'node2');
+  },
+);
+
 it('after the loss of the first server, status and a failover name the recovery', async () => {
   await addNote('second');
   await waitForReplicaOf('second', 'node2');
@@ -225,6 +241,21 @@ it('the same command starts the failed app once its cause is fixed', async () =>
   expect(await recoverOnTerminal(['cluster', 'recover'], 'node1', 1)).toContain('Failed over 1 of 2 apps.');
   expect(await notesOf('blog')).toEqual(['seeded']);
   await addNote('third');
+});
+
+it('the lost server does not start its old copy if it reaches no survivor', async ({ onTestFinished }) => {
+  onTestFinished(async () => {
+    await lab.kill('node1');
+    await lab.heal('node2');
+  }, 60_000);
+  await lab.partition('node2');
+  await lab.start('node1');
+  await eventually(
+    () => readLog('node1', { since: 'start' }).catch(String),
+    (text) => text.includes('the app may have failed over to node2'),
+    120_000,
+  );
+  expect(await must('node1', 'docker', 'ps', '--format', '{{.Names}}')).not.toMatch(/shop|blog/);
 });
 
 it('the lost server returns without running an app, and then gets the replicas and its only copy back', async () => {
