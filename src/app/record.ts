@@ -155,6 +155,8 @@ export const recordSchema = z.looseObject({
   conversions: z
     .array(z.looseObject({ volume: text, deploy_id: text, merged_at: z.number().nullish() }))
     .nullish(),
+  /** The volumes among `volumes` that store a writable mount of code. Earlier releases had it in their directories. */
+  code_volumes: z.array(text).nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });

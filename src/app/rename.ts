@@ -38,6 +38,7 @@ export function renamedRecord(rename: NameChange, record: AppRecord): AppRecord 
     ...record,
     repo_url: renamedAddress(rename, record.repo_url),
     volumes: renameAll(record.volumes),
+    ...(record.code_volumes && { code_volumes: renameAll(record.code_volumes) }),
     ...(earlier && { earlier_data: withRenamedVolumes(rename, earlier) }),
     ...(conversions && { conversions: withRenamedVolumes(rename, conversions) }),
     ...(outside && {

@@ -19,7 +19,7 @@ const COMPOSE_FILE = `services:
     image: debian:trixie-slim
     command: [sleep, infinity]
     stop_signal: SIGKILL
-    volumes: ["./data/media:/media"]
+    volumes: ["./data/media:/media", "./media.conf:/etc/media.conf"]
 `;
 const DATA_FILES = 'app.sqlite db.json uploads/list /data/list /data/media/list';
 
@@ -41,6 +41,7 @@ async function write(): Promise<void> {
   await writeProject({
     'compose.yaml': COMPOSE_FILE,
     'app/main.py': 'one\n',
+    'media.conf': 'quiet\n',
     ...Object.fromEntries(seeds.map((path) => [path, 'seed\n'])),
   });
   await up('--master', 'node3', '--slave', 'node2', '--no-failover', '--yes');
@@ -83,7 +84,7 @@ function declareTests(): void {
     await up('--rehearse');
     await up();
     await expectApp('two', 'seed first second');
-    expect((await record(APP))?.volumes).toHaveLength(2);
+    expect((await record(APP))?.volumes).toHaveLength(3);
     expect(
       await inWeb('ln /data/list /data/media/link; ln app.sqlite uploads/link; cat logs/payments.csv'),
     ).toBe('paid\n');

@@ -4,6 +4,7 @@ import { withStoredRoutes } from '../../../app/entrances/record-routes.ts';
 import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
+import { codeVolumesOf } from '../../../app/settings/data/whole-mounts.ts';
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import { stopForRelease } from '../../../app/stopped.ts';
 import { resourceTotalsAcrossNodes } from '../../../app/tenant/resources.ts';
@@ -42,6 +43,7 @@ export function nextRecord(input: {
   const old = existing?.record;
   const wasLost = Boolean(old?.slave_lost || (input.losesSlave && old?.slave));
   const stopped = input.stopped === undefined ? old?.stopped : input.stopped;
+  const codeVolumes = codeVolumesOf(release.summary?.paths ?? []).map(({ volume }) => volume);
   const record: AppRecord = {
     ...old,
     repo_url: identity.repoUrl,
@@ -60,6 +62,7 @@ export function nextRecord(input: {
     haproxy: release.haproxy,
     ct: release.containers,
     volumes: release.volumes.filter((volume) => volume.replicated).map((volume) => volume.full),
+    ...((codeVolumes.length > 0 || old?.code_volumes) && { code_volumes: codeVolumes }),
     schedules: schedulesOf(release.volumes),
     takeover: release.takeover ?? null,
     ...((release.cron || existing?.record.cron) && { cron: release.cron ?? null }),

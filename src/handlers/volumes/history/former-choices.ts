@@ -12,7 +12,8 @@ const snapshotsUntil = ({ snapshots }: AvailableSnapshots, volume: string, until
     .filter((each) => each.volume === volume && each.at !== null && each.at <= until);
 
 /**
- * Replaces each volume that has no snapshot up to `until` by its former volumes, if they have one.
+ * Replaces each volume that has no snapshot up to `until` by its former volumes, if they have one. A volume
+ * with code is omitted even without any, because the app then had that code in its release directory.
  * @param until in microseconds since the epoch
  */
 export function volumesAt(
@@ -22,11 +23,13 @@ export function volumesAt(
   until: number,
 ): string[] {
   const existed = (volume: string) => snapshotsUntil(available, volume, until).length > 0;
-  return volumes.flatMap((volume) => {
+  const found = volumes.flatMap((volume) => {
     if (existed(volume)) return [volume];
     const former = formerVolumesOf(app).filter((each) => each.to.volume === volume && existed(each.volume));
-    return former.length > 0 ? former.map((each) => each.volume) : [volume];
+    const isReplaced = former.length > 0 || app.record.code_volumes?.includes(volume);
+    return isReplaced ? former.map((each) => each.volume) : [volume];
   });
+  return found.length > 0 ? found : [...volumes];
 }
 
 /** Adds the former volumes inside each chosen snapshot, which has only empty directories in their places. */

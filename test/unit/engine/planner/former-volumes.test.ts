@@ -29,6 +29,7 @@ const record = {
   slave: 'n2',
   deploy_id: 'id',
   volumes: [CODE, DATA],
+  code_volumes: [CODE],
   settings: { whole_mounts: true, paths },
   conversions: [{ volume: DATA, deploy_id: 'id', merged_at: MERGED_AT }],
 };
@@ -56,9 +57,15 @@ it('a time before the conversion selects the former volumes instead of the volum
   expect(volumesAt(app, [CODE, DATA], available, AFTER)).toEqual([CODE, DATA]);
 });
 
-it('a volume without any earlier snapshot stays selected, so that the restore fails instead of skipping it', () => {
+it('a volume with code that did not exist yet is left as it is, unless nothing else is selected', () => {
   const withoutDb = { ...available, snapshots: snapshots.filter((name) => !name.startsWith(DB)) };
-  expect(volumesAt(app, [CODE, DATA], withoutDb, BEFORE)).toEqual([CODE, DATA]);
+  expect(volumesAt(app, [CODE, DATA], withoutDb, BEFORE)).toEqual([DATA]);
+  expect(volumesAt(app, [CODE], withoutDb, BEFORE)).toEqual([CODE]);
+});
+
+it('any other volume without an earlier snapshot stays selected, so that the restore fails instead of skipping it', () => {
+  const named = volumeOf('./code');
+  expect(volumesAt(app, [named, DATA], available, BEFORE)).toEqual([named, DATA]);
 });
 
 it.each([
