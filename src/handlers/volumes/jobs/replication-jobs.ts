@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { appModelOf } from '../../../app/model.ts';
 import { createAppFilter } from '../../../cluster/app-queries.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
 import { type ClusterView, replicatedVolumesIn } from '../../../cluster/view.ts';
@@ -267,13 +266,11 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
 }
 
 /**
- * Passes the gate once after each operation on an app with a replica, so that the jobs of its
- * single volumes can continue if Consul fails later.
+ * Passes the gate once after each operation on an app with a replica, so that its replication
+ * continues if Consul fails before the next round.
  */
 export function replicationPermissionJobs({ node, gate }: { node: string; gate: ReplicationGate }): JobKind {
-  const gatedApps = createAppFilter(
-    ({ record }) => record.master === node && !appModelOf(record).usesSnapshotSets && record.slave,
-  );
+  const gatedApps = createAppFilter(({ record }) => record.master === node && record.slave);
   return {
     failure: 'Cannot check whether the app may be replicated without Consul',
     concurrency: 1,

@@ -157,6 +157,14 @@ describe('scheduled replication', () => {
       .toEqual(['shop', 'shop', 'wiki', 'wiki']);
   });
 
+  it('checks an app with settings after each operation too, because Consul may fail before its next round', async () => {
+    const { gate, world } = await setUp(viewWith());
+    const listed = () =>
+      replicationPermissionJobs({ node: 'node1', gate }).jobs(viewWith(shop({ settings: {} as never })));
+    world.steps += 1;
+    expect(await listed()).toMatchObject([{ key: 'shop' }]);
+  });
+
   it('sends a new volume immediately and without a fencing number, then at its interval', async () => {
     const { sent, replicas } = await setUp(viewWith(shop()));
     await expect.poll(() => sent.length).toBe(1);
