@@ -1,6 +1,8 @@
 // What the undo of a deploy does with the data of a real PostgreSQL. The tests run in order, on one app.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { arm } from '../../e2e/fault-injection.ts';
+import { waitUntilIdle } from '../../e2e/moves.ts';
 import { eventually, must, requestVia, rootCertificate } from '../../e2e/support.ts';
 import { createLaptop, fetchPage, type Laptop, removeApp, suggestionIn } from '../../e2e/up/laptop.ts';
 import { loadImage } from '../../real-apps/images.ts';
@@ -257,6 +259,18 @@ describe('if a move fails', () => {
     expect(await lostMail()).toEqual([]);
     expect(await fetchPage('node3', HOST, '/')).toBe('first\n');
     expect(output).toContain('node1 got the writes back from node2');
+    expect([await discardedOn('node1'), await discardedOn('node2')]).toEqual([[], []]);
+  });
+
+  it("finishes that if the old master's peer dies in between", async () => {
+    const point = await arm('node1', 'ran:take-back', 'kill');
+    await laptop.write(APP, { 'compose.yaml': composeFile({ hasWorker, broken: 'sleep 4' }) });
+    const moving = laptop.attempt(APP, ['up', '--yes', '--master', 'node2']);
+    await point.reached();
+    await moving;
+    await point.release();
+    await waitUntilIdle([{ name: APP }]);
+    expect(await rowsOf('mail')).toEqual(expect.arrayContaining(await mailOfSecondNode()));
     expect([await discardedOn('node1'), await discardedOn('node2')]).toEqual([[], []]);
   });
 

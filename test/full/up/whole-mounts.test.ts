@@ -144,6 +144,16 @@ it('reverses them in the undo of a failed deploy', async () => {
   await laptop.write('ledger', { 'start.sh': START_SCRIPT });
 });
 
+it("reverses them in the undo of a failed move, and keeps the new master's files", async () => {
+  await laptop.write('ledger', { 'start.sh': 'echo moved > /app/moved; exit 3\n' });
+  expect(
+    (await laptop.attempt('ledger', ['up', '--master', 'node2', '--replica', 'node1'])).exitCode,
+  ).not.toBe(0);
+  expect(await shell('cat start.sh moved')).toBe(`${START_SCRIPT}moved\n`);
+  await expectRows('seed first');
+  await laptop.write('ledger', { 'start.sh': START_SCRIPT });
+});
+
 it('rehearses a release on a copy of those files', async () => {
   const check = `grep -q paid /app/logs/payments.csv && test -f /app/added.txt || exit 3\n${START_SCRIPT}`;
   await laptop.write('ledger', { 'start.sh': check });
