@@ -18,7 +18,7 @@ afterAll(async () => {
   await eventually(() => must('node1', 'covey', 'failover', 'show', APP), Boolean);
 });
 
-/** `files` needs a linked and a mounted data file. `gate` never becomes healthy in a copy. */
+/** `files` needs a data file next to its code, and a mounted one. `gate` never becomes healthy in a copy. */
 const SIDECARS = `x-sidecar: &sidecar
   image: postgres:17-covey-lab
   entrypoint: [sleep, infinity]
@@ -27,7 +27,7 @@ services:
   files:
     <<: *sidecar
     volumes: [".:/app", "./store.db:/srv/store.db"]
-    healthcheck: { test: "test -L /app/app.sqlite && grep seed /app/app.sqlite && grep seed /srv/store.db", interval: 1s }
+    healthcheck: { test: "grep seed /app/app.sqlite && grep seed /srv/store.db", interval: 1s }
   gate:
     <<: *sidecar
     healthcheck: { test: "! grep 198.18.254 /etc/hosts", interval: 1s, start_period: 5m }

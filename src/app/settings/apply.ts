@@ -31,6 +31,7 @@ export function applySettings(source: ProjectModel, context: SettingsContext): P
   const differences = findModelDifferences({
     source,
     model: data.model,
+    paths: data.summary.paths ?? [],
     sites: routesSummary.sites,
     ports: routesSummary.ports,
     context,

@@ -9,6 +9,7 @@ import { isOnClusterNetwork, isOnProxyNetwork } from '../proxy-networks.ts';
 import type { SettingsContext } from './context.ts';
 import { runsOnSeveralNodes } from './data/draft.ts';
 import { subpathOf } from './data/mount-paths.ts';
+import { codeVolumesOf } from './data/whole-mounts.ts';
 import { differenceFor } from './differences.ts';
 import { startedServices } from './routes/services.ts';
 import type { AppSummary, SummaryDifference } from './summary.ts';
@@ -17,6 +18,7 @@ import type { AppSummary, SummaryDifference } from './summary.ts';
 interface ChangedProject {
   source: ProjectModel;
   model: ProjectModel;
+  paths: AppSummary['paths'];
   sites: AppSummary['sites'];
   ports: AppSummary['ports'];
   context: SettingsContext;
@@ -169,6 +171,7 @@ function fileDifferences(project: ChangedProject): SummaryDifference[] {
     mountedPathsOf(source, declared).filter((path) => mountedPathsOf(model, now).includes(path));
   const isInSource = (path: string) => path === context.root || subpathOf(context.root, path) !== undefined;
   const isFromGit = context.settings.source?.kind === 'git';
+  const isRootInVolume = codeVolumesOf(project.paths).some(({ source }) => source === '.');
   const writesToSource = ({ volumes }: ProjectService) =>
     volumes?.some(
       (mount) => mount.type === 'bind' && !mount.read_only && isInSource(unescapeText(mount.source ?? '')),
@@ -189,7 +192,10 @@ function fileDifferences(project: ChangedProject): SummaryDifference[] {
     ...differenceFor(
       'covey-files',
       servicesWhere(project, (now, declared) => mountedPaths(now, declared).includes(context.root)),
-      (list) => `The project directory in ${list} also has covey.compose.yml, and not your \`.git\`.`,
+      (list) =>
+        isRootInVolume
+          ? `The project directory in ${list} does not have your \`.git\`.`
+          : `The project directory in ${list} also has covey.compose.yml, and not your \`.git\`.`,
       'If it is served, mount a subdirectory instead.',
     ),
     ...differenceFor(
