@@ -11,7 +11,6 @@ import {
   recordedAppsIn,
   type ViewedApp,
 } from '../cluster/view.ts';
-import type { NetworkSubnet } from '../docker/networks.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
@@ -24,7 +23,7 @@ import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from 
 import { type CutoverState, cutoverStateOf } from './cutover/routing-role.ts';
 import type { GoodParts } from './good-parts.ts';
 import { haproxyLinksTo } from './links.ts';
-import { confineUpstreams } from './private-upstreams.ts';
+import { type BridgeSubnet, confineUpstreams } from './private-upstreams.ts';
 import { withPortRulesOf, withProtectionOf } from './protection.ts';
 import { publishedRoutesOf } from './published-routes.ts';
 import type { PartOrError } from './quarantine.ts';
@@ -61,7 +60,7 @@ export function createAppPartsBuilder({
 }): (
   view: ClusterView,
   last: Pick<GoodParts, 'caddy' | 'haproxy'>,
-  bridges?: readonly NetworkSubnet[],
+  bridges?: readonly BridgeSubnet[],
 ) => AppParts {
   const caddyOf = cachePerRecord((name, record, { maintenance, place: cutover }) => {
     const app = buildCaddyApp(name, record, maintenance, node, cutover);

@@ -3,7 +3,6 @@ import { SWARM_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { QuarantinedPart } from '../cluster/served.ts';
 import type { ClusterView } from '../cluster/view.ts';
-import type { NetworkSubnet } from '../docker/networks.ts';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { haveSameItems, incrementalFlatMap } from '../lib/incremental.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
@@ -36,6 +35,7 @@ import { prepareSharedHosts } from './cutover/shared-hosts.ts';
 import { createDomainMapRenderer, type RenderedDomains } from './domain-maps.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
+import type { BridgeSubnet } from './private-upstreams.ts';
 import { withCurrentPortRules, withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import {
@@ -73,7 +73,7 @@ export interface ApplierDeps {
   /** Prepares the node for the ports in a view, and returns the settings for them. Default: no settings. */
   portSettings?: (view: ClusterView, signal: AbortSignal) => Promise<PortSettings>;
   /** Returns the subnets of the node's bridge networks. Default: none. */
-  bridgeSubnets?: () => readonly NetworkSubnet[];
+  bridgeSubnets?: () => readonly BridgeSubnet[];
   /** If absent, no requests are diverted. */
   diversions?: Diversions;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */

@@ -2,12 +2,10 @@
 // of another app could therefore publish a private container. Its name is looked up on the shared network only.
 
 import { isIP } from 'node:net';
-import { isManagedNetwork } from '../access/people.ts';
 import { projectOf } from '../app/identity.ts';
 import { isPrivateNameOf, namesAppNetwork, privateAppsOn, SHARED_NAME_SUFFIX } from '../app/private-names.ts';
 import type { NamedRecord } from '../app/record.ts';
 import { type ClusterView, recordedAppsIn, recordOf } from '../cluster/view.ts';
-import type { NetworkSubnet } from '../docker/networks.ts';
 import { unlessInvalid } from '../lib/errors.ts';
 import { isInNetworks } from '../lib/ip-addresses.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
@@ -19,6 +17,17 @@ import { linkIdInServerName } from '../render/haproxy/links.ts';
 import { withServerHosts } from '../render/haproxy/server-hosts.ts';
 import { withNextSites } from './cutover/next-sites.ts';
 import type { PartOrError } from './quarantine.ts';
+
+/** A subnet of a Docker bridge on this node. */
+export interface BridgeSubnet {
+  subnet: string;
+  /** The node's own address. */
+  gateway: string;
+  /** The compose project that owns the network, if any does. */
+  project?: string | undefined;
+  /** The network connects an app or a tenant with Caddy. */
+  isProxyNetwork: boolean;
+}
 
 /** Replaces an address that cannot be limited to the shared network. */
 const UNREACHABLE_HOST = 'private.covey.invalid';
@@ -50,7 +59,7 @@ const serverHostsOf = memoizeByObject(({ haproxy = {} }: HaproxyApp): string[] =
 export function confineUpstreams(
   parts: { caddy: Map<string, PartOrError<CaddyApp>>; haproxy: Map<string, PartOrError<HaproxyApp>> },
   view: ClusterView,
-  { node, range, bridges }: { node: string; range: string | undefined; bridges: readonly NetworkSubnet[] },
+  { node, range, bridges }: { node: string; range: string | undefined; bridges: readonly BridgeSubnet[] },
 ): void {
   let privateApps: NamedRecord[] | undefined;
   // The containers of a first deploy run before the app has a record.
@@ -60,7 +69,7 @@ export function confineUpstreams(
     if (range && isInNetworks(address, [range])) return true;
     const bridge = bridges.find(({ subnet }) => isInNetworks(address, [subnet]));
     if (bridge === undefined || address === bridge.gateway) return false;
-    if (isManagedNetwork(bridge.network)) return true;
+    if (bridge.isProxyNetwork) return true;
     return listPrivateApps().some(({ name }) => name !== app && projectOf(name) === bridge.project);
   }
 

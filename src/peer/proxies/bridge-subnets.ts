@@ -1,19 +1,20 @@
 // The subnets of this node's bridge networks. Docker chooses them, so an address in a handwritten route can
 // lead to another app on one node, and to a server of the local network on the others.
 import { isDeepStrictEqual } from 'node:util';
+import { isManagedNetwork } from '../../access/people.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import type { NetworkSubnet } from '../../docker/networks.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { timeoutSignal } from '../../lib/timeout.ts';
 import { createWatched } from '../../lib/watched.ts';
+import type { BridgeSubnet } from '../../proxy/private-upstreams.ts';
 
 /** The proxies must start even if Docker hangs. */
 const LIST_TIMEOUT_MS = 5_000;
 
 export interface BridgeSubnets {
   /** Returns the last list, so that the routes never wait for Docker. */
-  get(): readonly NetworkSubnet[];
+  get(): readonly BridgeSubnet[];
   /** A container names its networks when it is created, which is before it has an address. */
   setContainers(containers: readonly Container[]): void;
   /** Follows the networks of the containers until the signal aborts. */
@@ -25,13 +26,15 @@ export async function openBridgeSubnets(
   { logger, signal }: { logger: Pick<Logger, 'warn'>; signal: AbortSignal },
 ): Promise<BridgeSubnets> {
   const current = createWatched<readonly Container[]>([]);
-  let subnets: readonly NetworkSubnet[] = [];
+  let subnets: readonly BridgeSubnet[] = [];
 
   /** Returns whether Docker has responded. */
   async function list(): Promise<boolean> {
     try {
       const limit = AbortSignal.any([signal, timeoutSignal(LIST_TIMEOUT_MS)]);
-      subnets = (await engine.subnets({ signal: limit, includesIpv6: true })).filter((each) => each.isBridge);
+      subnets = (await engine.subnets({ signal: limit, includesIpv6: true }))
+        .filter((each) => each.isBridge)
+        .map((each) => ({ ...each, isProxyNetwork: isManagedNetwork(each.network) }));
       return true;
     } catch (thrown) {
       if (!signal.aborted)

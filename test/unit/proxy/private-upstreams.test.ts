@@ -19,7 +19,7 @@ const bridges = [
   { network: 'gateway_default', project: 'gateway', subnet: '172.18.4.0/22', gateway: '172.18.4.1' },
   { network: 'other_default', project: 'other', subnet: '172.20.0.0/16', gateway: '172.20.0.1' },
   { network: 'cluster_default', subnet: '172.29.0.0/16', gateway: '172.29.0.1' },
-].map((each) => ({ ...each, isBridge: true }));
+].map((each) => ({ ...each, isProxyNetwork: each.network.startsWith('covey-proxy-') }));
 
 /** Returns the parts that node n1 applies for an app with these routes, next to `wiki`. */
 function partsOf(routes: object, neighbor: object = wiki) {
