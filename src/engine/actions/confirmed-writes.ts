@@ -23,9 +23,9 @@ export const confirmedWritesSchema = z.object({
   discarded: z.array(z.string()),
   /** The step whose snapshots the undo restores only if nothing can have been confirmed. */
   snapshotStep: z.string().optional(),
-  /** That step has sent the snapshots from the old master of a move. See moved-writes.ts. */
+  /** `snapshotStep` has sent the snapshots from the old master of a move. See moved-writes.ts. */
   isMove: z.boolean().optional(),
-  /** Its result. The coordinator fills this in for the undo. */
+  /** The result of `snapshotStep`. The coordinator fills this in for the undo. */
   snapshots: z.record(z.string(), z.string()).optional(),
 });
 export type ConfirmedWrites = z.output<typeof confirmedWritesSchema>;

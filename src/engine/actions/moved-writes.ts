@@ -24,19 +24,15 @@ export const returnedMarkerOf = (sent: string): string => `${sent}@+${RETURNED_L
 
 const hasSnapshot = (store: VolumeStore, name: string) => subvolumeExists(store.snapshotPath(name));
 
-async function removeIfPresent(store: VolumeStore, name: string, signal: AbortSignal): Promise<void> {
-  if (await hasSnapshot(store, name)) await store.removeSnapshot(name, { signal });
-}
-
 /** Runs on the new master, once its containers have stopped. Saves all volumes if any of them has changed. */
 export async function saveMovedWrites(store: VolumeStore, sent: SentSnapshots, signal: AbortSignal) {
   const unchanged: boolean[] = [];
   for (const volume of Object.keys(sent)) unchanged.push(await isVolumeAsCreated(store, volume, { signal }));
   if (!unchanged.includes(false)) return;
   for (const [volume, name] of Object.entries(movedWritesOf(sent))) {
-    // The store also copies nested subvolumes, but chooses the date.
+    // `store.snapshot` includes nested subvolumes, but chooses its own date. The copy has the expected name.
     const current = await store.snapshot(volume, { label: DISCARDED_LABEL, signal });
-    await removeIfPresent(store, name, signal);
+    await store.removeSnapshot(name, { signal });
     await snapshotSubvolume(store.snapshotPath(current), store.snapshotPath(name), {
       readonly: true,
       signal,
@@ -81,7 +77,7 @@ export const takeBackStep = defineNodeStep({
       for (const { message } of await updateStoredCode(store, folder, { signal })) report(message);
     }
     // The new master has the copies too.
-    for (const copy of Object.values(copies)) await removeIfPresent(store, copy, signal);
+    for (const copy of Object.values(copies)) await store.removeSnapshot(copy, { signal });
     return { isTakenBack };
   },
   undo: null,

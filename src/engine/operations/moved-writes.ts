@@ -32,7 +32,7 @@ export async function returnMovedWrites(
     );
 
   let obstacle = `the app has run here since, or ${node} runs an earlier version of covey`;
-  // Otherwise the new master saves its data when it undoes that step, and status reports the copies.
+  // If the new master has not undone its `start` step yet, it saves its data later, and status reports that.
   let hasWrites = !journal.started().some((step) => step.node === target && step.action.kind === 'start');
   if (hasWrites) {
     const send = {
@@ -68,7 +68,7 @@ export async function returnMovedWrites(
     () => [returned],
     (thrown) => [
       returned,
-      `needs ${names} no longer, but cannot remove them on ${target}: ${singleLine(asCoveyError(thrown).message)}`,
+      `no longer needs ${names}, but cannot remove them on ${target}: ${singleLine(asCoveyError(thrown).message)}`,
     ],
   );
 }

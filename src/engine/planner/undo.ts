@@ -42,9 +42,7 @@ export function keepsConfirmedWrites(input: FullReplacementInput): boolean {
   const old = existing?.record;
   if (!old || ![old, record].every((each) => appModelOf(each).keepsConfirmedWrites)) return false;
   const keepsVolumes = data.from === 'volumes' && !conversions && volumesToImport(input).length === 0;
-  // On the new master, no undo separates the volumes that the release has merged.
-  const canReturn = old.master === record.master || extendedVolumesOf(input).length === 0;
-  return keepsVolumes && canReturn && oldSurvey.running && !old.balanced && !record.balanced;
+  return keepsVolumes && oldSurvey.running && !old.balanced && !record.balanced;
 }
 
 /** Returns the field of the `stop` step of all services that lets its undo try the current data first. */
