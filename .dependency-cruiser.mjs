@@ -249,7 +249,7 @@ const forbidden = [
     to: {
       path: '^(src|lab|bench|test)/',
       pathNot:
-        '^src/(app/settings/extension|cli/(exit|old-spellings|program)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
+        '^src/(app/settings/extension|cli/(exit|program)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
     },
   },
   {

@@ -77,7 +77,7 @@ const volume = `${STORE}/volumes/${project}_data`;
  */
 const methods = {
   'covey backup create': async () => {
-    await execOrThrow('node2', ['covey', 'backup', name]);
+    await execOrThrow('node2', ['covey', 'backup', 'create', name]);
     return sizeOf('node2', COVEY_REPOSITORY);
   },
   'restic on a plain copy': async () => {
@@ -90,9 +90,19 @@ const methods = {
 type Method = keyof typeof methods;
 
 try {
-  await execOrThrow('node1', ['covey', 'deploy', url, 'master', '--master', 'node1', '--slave', 'node2']);
+  await execOrThrow('node1', [
+    'covey',
+    'app',
+    'deploy',
+    url,
+    'master',
+    '--master',
+    'node1',
+    '--replica',
+    'node2',
+  ]);
   await execOrThrow('node2', ['mkdir', '-p', COVEY_REPOSITORY]);
-  await execOrThrow('node2', ['covey', 'backup-store', COVEY_REPOSITORY], PASSWORD);
+  await execOrThrow('node2', ['covey', 'backup', 'store', COVEY_REPOSITORY], PASSWORD);
   // Copy the chunker parameters. Otherwise each repository splits files at different offsets, and
   // the sizes differ by 10% or more.
   const secrets = ['--env', PASSWORD, '--env', `RESTIC_FROM_${PASSWORD.slice('RESTIC_'.length)}`];
@@ -132,7 +142,7 @@ try {
   });
   print(`\n${markdown(['way', 'first backup', `the next ${values.times}`, 'each, median'], rows)}`);
 } finally {
-  await execOrThrow('node1', ['covey', 'destroy', url, 'master', '--yes', '--wait']);
+  await execOrThrow('node1', ['covey', 'app', 'destroy', url, 'master', '--yes', '--wait']);
   await execOrThrow('node1', ['consul', 'kv', 'delete', '-recurse', 'covey/backup']);
   for (const node of ['node1', 'node2']) {
     await execOrThrow(node, ['rm', '-rf', COVEY_REPOSITORY, PLAIN_REPOSITORY, COPY]);

@@ -16,7 +16,7 @@ import { createCleanup, stopSignal } from './routes/cleanup.ts';
 const QUIET_MS = 10_000;
 
 const BACKUPS = '/var/lib/buttervolume/bench-backups';
-const SET_STORE = 'mkdir -p "$1" && echo RESTIC_PASSWORD=only-for-the-bench | covey backup-store "$1"';
+const SET_STORE = 'mkdir -p "$1" && echo RESTIC_PASSWORD=only-for-the-bench | covey backup store "$1"';
 
 async function removeBackups(): Promise<void> {
   for (const node of NODES) await execOn(node, ['rm', '-rf', BACKUPS]);
@@ -49,7 +49,7 @@ try {
         await removeBackups();
         await execOn(app.slave(), ['sh', '-ec', SET_STORE, 'sh', BACKUPS], signal);
       },
-      run: () => runOperation(['backup', app.name], signal, app.slave()),
+      run: () => runOperation(['backup', 'create', app.name], signal, app.slave()),
     },
   };
   const results = new Map<string, MeasuredRun[]>();

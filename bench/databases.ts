@@ -66,7 +66,7 @@ async function setUp(): Promise<{ single: string; cluster: string }> {
   const set = ['covey', 'secret', 'set', url, '--branch', 'master'];
   await execOrThrow('node1', [...set, 'consul-token', '--consul', 'postgres']);
   await execOrThrow('node1', [...set, 'password'], PASSWORD);
-  await execOrThrow('node1', ['covey', 'deploy', url, 'master', '--master', 'node1']);
+  await execOrThrow('node1', ['covey', 'app', 'deploy', url, 'master', '--master', 'node1']);
   const image = (await execOrThrow('node1', ['docker', 'inspect', '--format', '{{.Image}}', member])).trim();
   await execOrThrow('node1', [
     'docker',
@@ -94,16 +94,7 @@ async function setUp(): Promise<{ single: string; cluster: string }> {
   const single = `postgresql://postgres@${BRIDGE_ADDRESS}:5444/postgres`;
   const ready = 'until pg_isready --quiet --dbname="$1"; do sleep 0.2; done';
   await inMember('timeout', '60', 'sh', '-ec', ready, 'sh', single);
-  const connectionUrl = await execOrThrow('node1', [
-    'covey',
-    'exec',
-    name,
-    '--service',
-    'db',
-    '--',
-    'database',
-    'bench',
-  ]);
+  const connectionUrl = await execOrThrow('node1', ['covey', 'exec', name, 'db', '--', 'database', 'bench']);
   const cluster = connectionUrl.trim().replace('@db:', `@${BRIDGE_ADDRESS}:`);
   for (const address of [single, cluster]) await inMember('psql', '--quiet', address, '--command', TABLE);
   return { single, cluster };
@@ -127,6 +118,6 @@ try {
 } finally {
   await execOrThrow('node1', ['docker', 'rm', '--force', '--volumes', SINGLE]);
   await execOrThrow('node1', ['sh', '-c', 'docker volume rm "$1" || true', 'sh', VOLUME]);
-  await execOrThrow('node1', ['covey', 'destroy', url, 'master', '--yes', '--wait']);
+  await execOrThrow('node1', ['covey', 'app', 'destroy', url, 'master', '--yes', '--wait']);
   await execOrThrow('node1', ['consul', 'kv', 'delete', '-recurse', 'service/postgres/']);
 }

@@ -1,4 +1,4 @@
-// Measures how long `covey import` keeps a PostgreSQL server down that is taking writes, compared with
+// Measures how long `covey app import` keeps a PostgreSQL server down that is taking writes, compared with
 // stopping it, copying its data with rsync over SSH, and starting it on the same node. Runs in the
 // lab and has the same requirements.
 // Usage: `npm run bench:import -- [--size MB] [--scatter]`
@@ -151,7 +151,7 @@ const removePlainCopy = () =>
 /** Destroys the app, and deletes the snapshots that keep its data. */
 async function removeApp(): Promise<void> {
   const { exitCode } = await lab.exec('node1', ['consul', 'kv', 'get', `${APP_PREFIX}${APP}`]);
-  if (exitCode === 0) await onMaster(['covey', 'destroy', APP, '--yes', '--wait']);
+  if (exitCode === 0) await onMaster(['covey', 'app', 'destroy', APP, '--yes', '--wait']);
   const script =
     'for each in /var/lib/buttervolume/snapshots/"$1"_*; do [ ! -e "$each" ] || btrfs subvolume delete "$each"; done';
   await onMaster(['sh', '-ec', script, 'sh', APP]);
@@ -160,11 +160,12 @@ async function removeApp(): Promise<void> {
 async function measureImport(old: PlainHost, home: string): Promise<Downtime> {
   const env = { ...(await operatorEnvironment(home)), PATH: `${old.programs}:${process.env.PATH}` };
   const args = [
+    'app',
     'import',
     `${old.destination}:${DIRECTORY}`,
     '--master',
     'node1',
-    '--no-slave',
+    '--no-replica',
     '--yes',
     '--json',
   ];

@@ -64,7 +64,7 @@ async function sampleLoadUntil(end: AbortSignal): Promise<number[]> {
 
 async function countFailoversSince(time: number): Promise<number> {
   const operation = z.object({ takeover: z.boolean(), outcome: z.string(), begun: z.coerce.number() });
-  const history = await execOn('node1', ['covey', 'history', '--limit', '1000', '--json']);
+  const history = await execOn('node1', ['covey', 'app', 'history', '--limit', '1000', '--json']);
   const { operations } = z.object({ operations: z.array(operation) }).parse(JSON.parse(history));
   return operations.filter((each) => each.takeover && each.outcome === 'done' && each.begun >= time).length;
 }
@@ -82,7 +82,7 @@ async function startApps(): Promise<void> {
   await lab.up(FOUR_NODES.length, { log: print, signal });
   cleanup.add(async () => {
     await lab.remove(ADDED_NODE, { log: print });
-    await waitForCommand('node1', ['covey', 'remove', ADDED_NODE], AbortSignal.timeout(90_000));
+    await waitForCommand('node1', ['covey', 'node', 'remove', ADDED_NODE], AbortSignal.timeout(90_000));
   });
   const forEachApp = (work: (app: OverloadApp) => Promise<void>) =>
     limited(

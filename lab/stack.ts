@@ -59,6 +59,7 @@ const peer: Probe = async (node) => {
     'exec',
     'covey-peer',
     'covey',
+    'debug',
     'health',
   ]);
   return exitCode === 0 ? undefined : `${stdout}${stderr}`.trim().split('\n').slice(-3).join(' ');

@@ -40,7 +40,6 @@ tell consul "$(setting CONSUL)"
 if read=$(docker exec covey-consul cat /tmp/settings 2> /dev/null) && [ "$read" = "$(cksum < /etc/covey/consul/node.json)" ]; then
   tell settled yes
 fi
-[ ! -e /opt/covey/node/consul.sh ] || tell closes yes
 [ ! -r /etc/covey/tls/ca.pem ] || tell authority "$(tr -d '\n' < /etc/covey/tls/ca.pem | sha256sum | cut -d ' ' -f 1)"
 [ ! -d /opt/covey ] || tell files "$(cat /opt/covey/.made-of 2> /dev/null || echo other)"
 if command -v docker > /dev/null; then

@@ -52,7 +52,7 @@ export async function deployBenchApp(
   cleanup.add(() => removeApp(name, project));
 
   let [master, slave]: [string, string] = [NODES[0], NODES[1]];
-  await runOperation(['deploy', url, 'master', '--master', master, '--slave', slave], signal);
+  await runOperation(['app', 'deploy', url, 'master', '--master', master, '--replica', slave], signal);
   const volumePath = `/var/lib/buttervolume/volumes/${project}_data`;
   await waitForCommand(master, ['test', '-e', `${volumePath}/full`], signal);
   // The site needs its certificate first.
@@ -106,7 +106,7 @@ async function publish(repo: string, host: string, size: DataSize): Promise<stri
 
 /** Destroys an app if it exists, and deletes its snapshots. */
 export async function removeApp(name: string, project: string): Promise<void> {
-  const { stderr, exitCode } = await lab.exec('node3', ['covey', 'destroy', name, '--yes', '--wait']);
+  const { stderr, exitCode } = await lab.exec('node3', ['covey', 'app', 'destroy', name, '--yes', '--wait']);
   if (exitCode !== 0 && !stderr.includes('There is no app'))
     throw new Error(`Cannot destroy ${name}: ${stderr}`);
   const script =

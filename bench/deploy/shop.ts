@@ -119,7 +119,7 @@ export async function startCoveyShop(
     `${host}=web:8000`,
     '--master',
     master,
-    '--slave',
+    '--replica',
     slave,
     ...flags,
     '--yes',

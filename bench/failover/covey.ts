@@ -29,7 +29,7 @@ export async function startCoveyApp(
   const name = `benchloss${body.slice(0, 6)}`;
   const site = { scheme: 'https', host: `${name}.lab`, port: 443, body } as const;
   const slave = NODES.find((each) => each !== node) ?? '';
-  const flags = ['--name', name, '--domain', site.host, '--master', node, '--slave', slave, '--yes'];
+  const flags = ['--name', name, '--domain', site.host, '--master', node, '--replica', slave, '--yes'];
   cleanup.add(() => removeApp(name, name));
   await execOn(node, ['sh', '-ec', UP, 'sh', COMPOSE_FILE, ...flags], signal);
   const page = `/var/lib/buttervolume/volumes/${name}_pages/index.html`;

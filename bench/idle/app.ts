@@ -36,7 +36,7 @@ export async function deployIdleApp(
 }
 
 async function removeIdleApp(nodes: readonly string[]): Promise<void> {
-  const { exitCode, stderr } = await lab.exec('node1', ['covey', 'destroy', APP, '--yes', '--wait']);
+  const { exitCode, stderr } = await lab.exec('node1', ['covey', 'app', 'destroy', APP, '--yes', '--wait']);
   if (exitCode !== 0 && !stderr.includes('There is no app'))
     throw new Error(`Cannot destroy ${APP}: ${stderr}`);
   const snapshots = ['find', '/var/lib/buttervolume/snapshots', '-maxdepth', '1', '-name', `${APP}_*`];

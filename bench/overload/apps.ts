@@ -53,7 +53,7 @@ export async function deployRelease(app: OverloadApp): Promise<void> {
     hostOf(app),
     '--master',
     master,
-    '--slave',
+    '--replica',
     slave,
     '--yes',
     '--wait',

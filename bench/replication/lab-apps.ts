@@ -60,7 +60,7 @@ export async function deployReplicatedApp(
   const { name, project } =
     app.command === 'up' ? { name: app.name, project: projectOf(app.name) } : identify(url, 'master');
   cleanup.add(async () => {
-    const { exitCode, stderr } = await lab.exec(MASTER, ['covey', 'destroy', name, '--yes', '--wait']);
+    const { exitCode, stderr } = await lab.exec(MASTER, ['covey', 'app', 'destroy', name, '--yes', '--wait']);
     if (exitCode !== 0 && !stderr.includes('There is no app'))
       throw new Error(`Cannot destroy ${name}: ${stderr}`);
     await deleteSubvolumesAt(`${STORE}/snapshots/${project}_`);
@@ -79,14 +79,13 @@ async function deployFrom(
   { name, command, flags = [] }: ReplicatedApp,
   signal: AbortSignal,
 ): Promise<void> {
-  const source = command === 'up' ? ['--branch', 'master', '--name', name, '--yes'] : ['master'];
-  await runOnNode(
-    MASTER,
-    ['covey', command, url, ...source, ...flags, '--master', MASTER, '--slave', SLAVE],
-    {
-      signal,
-    },
-  );
+  const source =
+    command === 'up'
+      ? ['up', url, '--branch', 'master', '--name', name, '--yes']
+      : ['app', 'deploy', url, 'master'];
+  await runOnNode(MASTER, ['covey', ...source, ...flags, '--master', MASTER, '--replica', SLAVE], {
+    signal,
+  });
 }
 
 async function publish({ name, files, services, volumes }: ReplicatedApp): Promise<string> {

@@ -65,7 +65,7 @@ export async function sampleCluster(signal: AbortSignal): Promise<SoakSample> {
     sampleNode(CONTROL),
   ]);
   const { volumes } = volumesSchema.parse(
-    JSON.parse(await runOnNode(CONTROL, ['covey', 'volumes', '--json'], { signal })),
+    JSON.parse(await runOnNode(CONTROL, ['covey', 'volume', 'list', '--json'], { signal })),
   );
   const late = volumes.filter(
     ({ volume, lagMs, intervalMs }) =>

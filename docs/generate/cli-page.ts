@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { exitStatusesByCommand, exitTable } from '../../src/cli/exit.ts';
-import { OLD_APP_COMMANDS, OLD_COMMANDS, OLD_FLAGS } from '../../src/cli/old-spellings.ts';
 import { commandPath, loadProgram, withDescendants } from '../../src/cli/program.ts';
 import { cliVariables } from '../../src/config/cli-environment.ts';
 import { code, escapeMarkdown, markdownTable } from './markdown.ts';
@@ -113,7 +112,6 @@ export async function cliPage(): Promise<string> {
     streams,
     `## Exit status\n\n${exitStatuses()}`,
     ...all.map(sectionOf),
-    oldSpellings(),
   ].join('\n');
 }
 
@@ -157,31 +155,6 @@ function optionsOf(command: Command): string {
     `${option.mandatory ? 'required: ' : ''}${escapeMarkdown(help.optionDescription(option))}`,
   ]);
   return markdownTable(['Option', 'Description'], rows);
-}
-
-function oldSpellings(): string {
-  const command = (line: string): string => code(`covey ${line}`);
-  const rows = [
-    ...[...OLD_APP_COMMANDS].map(([noun, { subcommand }]) =>
-      [`${noun} APP`, `${noun} ${subcommand} APP`].map(command),
-    ),
-    ['backup --consul', 'backup create --consul'].map(command),
-    ...['on', 'off'].map((state) => [`failover APP ${state}`, `failover ${state} APP`].map(command)),
-    ...OLD_COMMANDS.map((names) => names.map(command)),
-    ...OLD_FLAGS.map(([old, current, paths]) => [
-      code(old),
-      `${code(current)}, in ${paths.map(code).join(', ')}`,
-    ]),
-    [code('--service NAME'), 'The argument after the app, in `logs` and `exec`'],
-  ];
-  return `## Old spellings
-
-The commands and flags of earlier versions keep working, with the same output and exit status.
-
-If an app has the name of a subcommand, a line that earlier versions accepted keeps its meaning. With an app named \`list\`,
-\`covey backup list\` backs up that app, and \`covey backup list list\` lists its backups.
-
-${markdownTable(['Old', 'Current'], rows)}`;
 }
 
 function environment(): string {

@@ -101,11 +101,17 @@ export async function runDeploySteps(book: GuestBook): Promise<void> {
 
 /** Returns `covey app list` as JSON, without the sizes, which change with each measurement. */
 const appListing = async (): Promise<string> =>
-  JSON.stringify(await queryJson('node1', 'apps'), (key, value) => (key === 'size' ? undefined : value));
+  JSON.stringify(await queryJson('node1', 'app', 'list'), (key, value) =>
+    key === 'size' ? undefined : value,
+  );
 
 async function destroyEarlierDemoApps(): Promise<void> {
   const { apps = [] } =
-    (await queryJson<{ apps?: { repo: string; branch: string; urls: string[] }[] }>('node1', 'apps')) ?? {};
+    (await queryJson<{ apps?: { repo: string; branch: string; urls: string[] }[] }>(
+      'node1',
+      'app',
+      'list',
+    )) ?? {};
   for (const app of apps.filter(({ urls }) => urls.some((url) => url.includes(SITE)))) {
     const { exitCode } = await covey('node1', 'app', 'destroy', app.repo, app.branch, '--yes');
     expect(exitCode === 0, 'to destroy the app of an earlier demo');

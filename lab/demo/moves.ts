@@ -48,7 +48,7 @@ export async function runMoveSteps(book: GuestBook): Promise<void> {
     const writtenAt = Date.now();
     await until(
       'a replica on node1',
-      () => queryJson<{ volumes: Volume[] }>('node3', 'volumes'),
+      () => queryJson<{ volumes: Volume[] }>('node3', 'volume', 'list'),
       (found) => {
         const appVolumes = found?.volumes.filter(({ app }) => app === book.name) ?? [];
         return appVolumes.length > 0 && appVolumes.every((each) => each.lastReplicatedAt > writtenAt);
@@ -104,7 +104,7 @@ function riskOf({ name }: GuestBook): () => Promise<AppRisk | undefined> {
 
 function stateOf(node: string) {
   return async () => {
-    const found = await queryJson<{ nodes: { name: string; state: string }[] }>('node3', 'nodes');
+    const found = await queryJson<{ nodes: { name: string; state: string }[] }>('node3', 'node', 'list');
     return found?.nodes.find(({ name }) => name === node)?.state;
   };
 }

@@ -63,7 +63,7 @@ let rootCertificate: Promise<string> | undefined;
 async function fetchRootCertificate(node: string): Promise<string> {
   const { stdout } = await until(
     "the cluster's root certificate",
-    () => exec(node, ['env', '--chdir', '/root', 'covey', 'ca', 'root']),
+    () => exec(node, ['env', '--chdir', '/root', 'covey', 'cluster', 'ca', 'root']),
     ({ exitCode }) => exitCode === 0,
   );
   return stdout;

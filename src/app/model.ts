@@ -31,8 +31,6 @@ export interface AppModel {
   adaptsProject: boolean;
   /** The scheduled updates of the compose file are rehearsed, unless it specifies otherwise. */
   rehearsesUpdates: boolean;
-  /** The app could only be created when every node had at least version 0.3.0. */
-  provesNodeSupport: boolean;
 }
 
 export function appModelOf({ settings }: { readonly settings?: object | null | undefined }): AppModel {
@@ -47,7 +45,6 @@ export function appModelOf({ settings }: { readonly settings?: object | null | u
     isPlacedByCovey: isSet,
     adaptsProject: isSet,
     rehearsesUpdates: isSet,
-    provesNodeSupport: isSet,
   };
 }
 

@@ -1,6 +1,5 @@
 import { memoizeByObject } from '../lib/memoize.ts';
 import { usesClientAuth } from '../render/caddyfile/site-traits.ts';
-import { appModelOf } from './model.ts';
 import type { AppRecord } from './record.ts';
 
 interface App {
@@ -33,15 +32,9 @@ export function findSharedHosts<T extends App>(apps: readonly T[]): [host: strin
   return shared;
 }
 
-/**
- * Whether the nodes of these apps relay the paths of a shared host to each other. One of the apps
- * must have settings, which proves that all nodes support it. A client certificate cannot be
- * relayed.
- */
-export function areRelayed(apps: readonly App[]): boolean {
-  const isSupported = apps.some(({ record }) => appModelOf(record).provesNodeSupport);
-  return isSupported && !apps.some(({ record }) => usesClientAuth(record));
-}
+/** Whether the nodes of these apps relay the paths of a shared host to each other. A client certificate cannot be relayed. */
+export const areRelayed = (apps: readonly App[]): boolean =>
+  !apps.some(({ record }) => usesClientAuth(record));
 
 /**
  * Whether two apps serve a host from different nodes that do not relay its paths. HAProxy routes by

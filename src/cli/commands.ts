@@ -184,12 +184,6 @@ const topLevel: Entries = Object.assign({}, ...Object.values(groups));
 
 export const commandNames: readonly string[] = Object.keys(topLevel);
 
-/** Returns the names of the subcommands that are listed above for a top-level command. */
-export function subcommandNames(name: string): string[] {
-  const entry = topLevel[name];
-  return typeof entry === 'object' ? Object.keys(entry.subcommands) : [];
-}
-
 /**
  * Loads the command that a command line starts with. If a word names no command, all commands at
  * its level are loaded, for the help and for suggestions after a typo.

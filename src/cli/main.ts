@@ -16,7 +16,7 @@ try {
   const program = createProgram({ json });
   const typed = parseGlobalOptions(program, args.slice(2));
   suggestForConnection(program.opts());
-  const line = await resolveLine(program, typed);
+  const line = resolveLine(typed);
   await loadProgram(line, program);
   await program.parseAsync(line, { from: 'user' });
 } catch (thrown) {

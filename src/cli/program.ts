@@ -1,9 +1,8 @@
-import { Command, Help, type HelpConfiguration, Option } from 'commander';
+import { Command, Help, type HelpConfiguration } from 'commander';
 import { version } from '../lib/version.ts';
 import { commandNames, loadCommands } from './commands.ts';
 import { exitHelp, exitStatusesByCommand } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
-import { OLD_FLAGS, translateLine } from './old-spellings.ts';
 import { USAGE_HINT, writeError } from './output.ts';
 
 const footer = `
@@ -54,16 +53,10 @@ export function parseGlobalOptions(program: Command, args: readonly string[]): s
   return at < 0 ? [...operands, ...unknown] : [...operands.slice(0, at), '--', ...operands.slice(at)];
 }
 
-/** Returns the line to run, in the current spelling. May ask the cluster whether a word is an app. */
-export async function resolveLine(program: Command, typed: readonly string[]): Promise<readonly string[]> {
-  if (typed[0] === 'help') {
-    const { line } = translateLine([...typed.slice(1), '--help']);
-    return commandNames.includes(line[0] ?? '') ? line : typed;
-  }
-  const { line, ifApp } = translateLine(typed);
-  if (ifApp === undefined) return line;
-  const { refersToApp } = await import('./names/subcommand-or-app.ts');
-  return (await refersToApp(line[0] ?? '', ifApp.word, program)) ? ifApp.line : line;
+/** Turns `covey help COMMAND` into `covey COMMAND --help`. */
+export function resolveLine(typed: readonly string[]): readonly string[] {
+  const [first, ...rest] = typed;
+  return first === 'help' && commandNames.includes(rest[0] ?? '') ? [...rest, '--help'] : typed;
 }
 
 /** Adds the commands that a line needs. Without a line, the program gets all commands. */
@@ -74,22 +67,9 @@ export async function loadProgram(line: readonly string[] = [], program = create
     program.addCommand((await import('./help.ts')).helpCommand(program), { hidden: true });
   }
   for (const command of program.commands.flatMap(withDescendants)) {
-    const path = commandPath(command);
-    const exits = exitStatusesByCommand[path];
+    const exits = exitStatusesByCommand[commandPath(command)];
     if (exits) command.addHelpText('after', `\n${exitHelp(exits)}`);
-    for (const [old, current, paths] of OLD_FLAGS)
-      if (paths.includes(path)) addOldFlag(command, old, current);
     command.copyInheritedSettings(program);
   }
   return program;
-}
-
-/** Adds a hidden flag that sets the same value as `current`, so that the last of the two wins. */
-function addOldFlag(command: Command, old: string, current: string): void {
-  const option = command.options.find(({ long }) => long === current);
-  if (option === undefined) throw new Error(`covey ${commandPath(command)} has no option ${current}`);
-  const hidden = new Option(option.flags.replace(current, old)).hideHelp();
-  if (option.parseArg) hidden.argParser(option.parseArg);
-  hidden.attributeName = () => option.attributeName();
-  command.addOption(hidden);
 }

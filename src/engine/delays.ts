@@ -31,5 +31,5 @@ export function delayField(
 
 const resultSchema = z.object({ delay: delaySchema });
 
-/** Returns the delay in a step's result. Peers before version 0.3.0 report none. */
+/** Returns the delay in a step's result. */
 export const delayOf = (result: unknown): AppDelay | undefined => resultSchema.safeParse(result).data?.delay;

@@ -16,7 +16,7 @@ export const SINGLE_LINE_OUTPUT = 500;
 /** A block that is shorter than this is not worth keeping. */
 const MIN_BLOCK_CHARACTERS = 20;
 
-/** Older peers put the output behind these phrases, up to the end of the message. */
+/** Stored messages of earlier versions have the output behind these phrases, up to the end of the message. */
 const INLINE_OUTPUT =
   /((?:exited with|ended with exit status) \d+|was ended by [\w ]+): .*|(?:(?<=is unhealthy) \(.*)?\. Its last output:\n.*/s;
 
@@ -30,7 +30,7 @@ export function withOutput(message: string, output: string): string {
   return [message, ...lines.map((line) => `${INDENT}${line}`)].join('\n');
 }
 
-/** Returns the message without any program output, even if an older peer wrote the message. */
+/** Returns the message without any program output. */
 export function withoutOutput(message: string): string {
   return message.replace(BLOCK, '').replace(INLINE_OUTPUT, '$1.');
 }

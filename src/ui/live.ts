@@ -46,7 +46,7 @@ export async function* streamLiveUpdates({ call, operations: { all } }: UiSessio
 
 /**
  * Yields the progress of an operation that any user may have started. The last state has the
- * operation's error, unless an older peer makes this function throw it.
+ * operation's error.
  */
 export async function* followUiOperation(
   call: UiSession['call'],

@@ -232,19 +232,20 @@ it('the old spellings of commands and flags still deploy, show and destroy an ap
   await must(
     'node3',
     'covey',
+    'app',
     'deploy',
     app.http,
     'master',
     '--master',
     'node2',
-    '--slave',
+    '--replica',
     'node3',
     '--wait',
   );
   expect(await record(app.name)).toMatchObject({ master: 'node2', slave: 'node3' });
-  expect(await must('node3', 'covey', 'apps')).toMatch(/^operators\S* .*node2 +node3 /m);
-  const { stdout } = await covey('node3', 'app', app.name, '--json');
+  expect(await must('node3', 'covey', 'app', 'list')).toMatch(/^operators\S* .*node2 +node3 /m);
+  const { stdout } = await covey('node3', 'app', 'show', app.name, '--json');
   expect(JSON.parse(stdout)).toMatchObject({ app: { master: 'node2', slave: 'node3' } });
-  await must('node3', 'covey', 'destroy', app.http, 'master', '--yes', '--wait');
+  await must('node3', 'covey', 'app', 'destroy', app.http, 'master', '--yes', '--wait');
   expect(await record(app.name)).toBeUndefined();
 });

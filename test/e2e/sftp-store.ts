@@ -37,7 +37,7 @@ export async function configureSftpStore(directory: string, ...options: string[]
   cleanup.defer(async () => void (await must('node2', 'consul', 'kv', 'delete', '-recurse', 'covey/backup')));
   for (const node of NODES) await admit(node);
   const input = 'RESTIC_PASSWORD=correct horse battery staple';
-  const { exitCode, stderr } = await runOn('node2', ['covey', 'backup-store', url, ...options], { input });
+  const { exitCode, stderr } = await runOn('node2', ['covey', 'backup', 'store', url, ...options], { input });
   if (exitCode !== 0) throw new Error(`Cannot set the backup store: ${stderr}`);
   return cleanup.move();
 }

@@ -52,9 +52,9 @@ async function addHistory(laptop: Laptop): Promise<void> {
   const url = await commit(laptop, 'shop', 'Fix tax rounding', 'currency = EUR\nrounding = nearest\n');
   const deploy = ['up', url, '--yes', '--wait'];
   await run(...deploy);
-  for (const { name } of APPS) await run('backup', name);
+  for (const { name } of APPS) await run('backup', 'create', name);
   await run('move', 'shop', '--to', 'node1', '--same-commit', '--wait');
-  for (const name of ['shop', 'wiki']) await run('verify', name);
+  for (const name of ['shop', 'wiki']) await run('backup', 'verify', name);
   await commit(laptop, 'shop', 'Enable gift cards', 'currency = EUR\nrounding = nearest\ngift cards\n');
   const { exitCode } = await covey('node3', ...deploy);
   if (exitCode === 0) throw new Error('The deploy with an invalid settings file succeeded.');

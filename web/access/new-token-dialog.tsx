@@ -1,7 +1,7 @@
 import { useRef, useState } from 'preact/hooks';
 import type { MakeTokenReply__Output as MakeTokenReply } from '../../src/generated/covey/v1/MakeTokenReply.ts';
 import type { User__Output as User } from '../../src/generated/covey/v1/User.ts';
-import { ApiError, callApi } from '../api.ts';
+import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { appTitleOf, formatCount } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
@@ -38,23 +38,13 @@ export function NewTokenDialog({ users, onClose }: { users: readonly User[]; onC
     return <CreatedToken user={user} reply={created.current} onClose={onClose} />;
   const error = note.length > MAX_NOTE_CHARS ? t('Use at most {} characters.', MAX_NOTE_CHARS) : undefined;
   const create = async () => {
-    const reply = await callApi<MakeTokenReply>('MakeToken', {
+    created.current = await callApi<MakeTokenReply>('MakeToken', {
       user,
       note,
       seconds: Number(days) * DAY_SECONDS,
       deployApp,
       allowHostAccess,
     });
-    // An older peer ignores the limits.
-    if (deployApp && !(allowHostAccess ? reply.token?.deployApp : reply.token?.restricted)) {
-      await callApi('RemoveToken', { id: reply.token?.id });
-      throw new ApiError({
-        code: 'refused',
-        message: t('A deploy token needs a newer version of covey on this node.'),
-        hint: '',
-      });
-    }
-    created.current = reply;
   };
   return (
     <FormDialog

@@ -11,7 +11,6 @@ import {
   type SeriesTiming,
   type SeriesValues,
   sumOf,
-  timingOf,
   toRates,
   toValues,
 } from './series.ts';
@@ -22,7 +21,7 @@ import { CHART_UNITS } from './units.ts';
  * @param options.host the selected site, or empty for all sites
  */
 export function appChartsOf(reply: TrafficReply, { host = '', isMultiNode = false } = {}): ChartSet {
-  const timing = timingOf(reply);
+  const timing = { since: reply.since, intervalMs: reply.intervalMs };
   const sites = reply.sites.filter((site) => !host || site.host === host);
   return fitCharts([...siteCharts(sites, timing), ...usageCharts(reply.past, timing, isMultiNode)], timing);
 }

@@ -5,7 +5,7 @@ import { Section } from '../ui/layout.tsx';
 import { Loaded } from '../ui/states.tsx';
 import { ChartGrid } from './chart.tsx';
 import { type ChartSet, fitCharts, singleLineChart } from './model.ts';
-import { timingOf, toValues } from './series.ts';
+import { toValues } from './series.ts';
 import { TimeRangeSwitch, useRangedReply } from './time-range.tsx';
 import { CHART_UNITS } from './units.ts';
 
@@ -40,5 +40,5 @@ function nodeChartsOf(reply: LoadsReply, node: string): ChartSet {
     percentChart(t('Disk'), store),
     singleLineChart(t('Network'), CHART_UNITS.bytesPerSecond, toValues(networkKb, 1_000)),
   ];
-  return fitCharts(charts, timingOf(reply));
+  return fitCharts(charts, reply);
 }

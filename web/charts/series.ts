@@ -85,11 +85,3 @@ export function fitTimes(all: readonly SeriesValues[], { since, intervalMs }: Se
   const length = Math.max(0, ...lengths);
   return Array.from({ length }, (_, index) => since - (length - 1 - index) * intervalMs);
 }
-
-/** An older peer reports no interval, and always uses this one. */
-const DAY_INTERVAL_MS = 10 * 60_000;
-
-export const timingOf = ({ since, intervalMs }: SeriesTiming): SeriesTiming => ({
-  since,
-  intervalMs: intervalMs || DAY_INTERVAL_MS,
-});

@@ -15,7 +15,7 @@ interface RequestSummary {
 
 /**
  * Returns the requests of the last 24 hours by app name. An app without requests has no entry.
- * Errors are not shown, because an older peer rejects the call and a list is usable without it.
+ * Errors are not shown, because a list is usable without it.
  */
 export function useRequestSummaries(): ReadonlyMap<string, RequestSummary> {
   const { data } = useFetched(() => fetchUsage({}));

@@ -16,8 +16,6 @@ export const FRENCH_ADMINISTRATION: Readonly<Record<string, string>> = {
   'All permissions of the user': 'Tous les droits de l’utilisateur',
   'Allow deploys that add access to the node. The token can then become root there.':
     'Autoriser les déploiements qui ajoutent un accès au nœud. Le jeton peut alors y devenir root.',
-  'A deploy token needs a newer version of covey on this node.':
-    'Un jeton de déploiement nécessite une version plus récente de covey sur ce nœud.',
   'No limit': 'Sans limite',
   Used: 'Utilisé',
   'Allocated CPUs': 'CPU alloués',

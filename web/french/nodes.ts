@@ -77,8 +77,6 @@ export const FRENCH_NODES: Readonly<Record<string, string>> = {
   'Data at risk': 'Données exposées',
   'New replica': 'Nouvelle réplique',
   '{} available': 'Disponible : {}',
-  'This forecast requires covey 0.3.0 or later on the nodes.':
-    'Cette simulation nécessite covey 0.3.0 ou ultérieur sur les nœuds.',
   'If {} is lost now': 'Si {} est perdu maintenant',
   'This is a forecast. It changes nothing.': 'Ceci est une simulation. Rien n’est modifié.',
   'Consul keeps its majority.': 'Consul conserve sa majorité.',

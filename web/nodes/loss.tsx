@@ -87,15 +87,7 @@ export function NodeLossForecast({ node: { name } }: { node: Node }) {
   const status = useFetched((signal) => callApi<StatusReply>('Status', { ifLost: name }, signal), name);
   return (
     <>
-      <Loaded fetched={status}>
-        {({ ifLost }) =>
-          ifLost ? (
-            <Forecast loss={ifLost} />
-          ) : (
-            <Alert tone="neutral" title={t('This forecast requires covey 0.3.0 or later on the nodes.')} />
-          )
-        }
-      </Loaded>
+      <Loaded fetched={status}>{({ ifLost }) => ifLost && <Forecast loss={ifLost} />}</Loaded>
       <Command command={['status', '--if-lost', name]} />
     </>
   );

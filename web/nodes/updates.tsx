@@ -10,7 +10,6 @@ import { clusterVersionsOf, findOsUpdates } from './describe.ts';
 export function UpdateBadges({ node }: { node: string }) {
   const finding = findOsUpdates(useUi().cluster.status, node);
   if (!finding) return null;
-  // An older peer sends no figures. `UpdatesCard` still shows its text.
   const { securityUpdates = 0, rebootRequired = false } = finding.osUpdates ?? {};
   return (
     <>

@@ -23,7 +23,7 @@ export function RehearsalDialog({ app, images, onStarted, onClose }: RehearsalDi
   const replaced = Object.entries(images);
   const isUpdate = replaced.length === 0;
   const start = async () => {
-    // `Deploy` ignores `app`, which only labels the operation. With `planOnly`, an old peer deploys nothing.
+    // `Deploy` ignores `app`, which only labels the operation.
     const source = { app: app.name, repo: app.repo, branch: app.branch, sameCommit: true };
     const request = { ...source, newestImages: isUpdate, planOnly: true, rehearsal: { images } };
     onStarted(await startOperation('Deploy', request));

@@ -42,9 +42,6 @@ const PAGES = new Map<string, ComponentType<PageProps>>([
   ['access', AccessPage],
   ['settings', SettingsPage],
   ['search', SearchPage],
-  // Bookmarks from covey 0.2.0 use these two names.
-  ['history', ActivityPage],
-  ['users', AccessPage],
 ]);
 
 /** These pages work without the cluster's state, so that an admin can always revoke a token. */
@@ -54,7 +51,6 @@ const INDEPENDENT_PAGES = ['access', 'users', 'activity', 'history', 'operation'
 export function Shell() {
   const { data: me, error } = useFetched<WhoAmI>((signal) => callApi('WhoAmI', {}, signal));
   if (me?.role === 'site-user') return <OwnSites me={me} />;
-  // An older peer does not implement `WhoAmI`.
   return me || error ? <ClusterFrame me={me} /> : <Loading />;
 }
 

@@ -1,5 +1,4 @@
 import { Command } from 'commander';
-import type { MakeTokenReply__Output as MakeTokenReply } from '../../generated/covey/v1/MakeTokenReply.ts';
 import type { Token__Output as Token } from '../../generated/covey/v1/Token.ts';
 import type { TokensReply__Output as TokensReply } from '../../generated/covey/v1/TokensReply.ts';
 import { parseInterval } from '../../lib/durations.ts';
@@ -8,7 +7,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
-import { type CliSession, withPeer } from '../session.ts';
+import { withPeer } from '../session.ts';
 
 const help = `
 A token authenticates a program or a person as a user, without a certificate.
@@ -57,7 +56,10 @@ export function tokenCommand(): Command {
       await withPeer(subcommand, async (session) => {
         const deployApp = await resolveAppName(options.deploy ?? '', session);
         const { note = '', allowHostAccess = false } = options;
-        const reply = await createToken(session, { user, note, seconds, deployApp, allowHostAccess });
+        const request = { user, note, seconds, deployApp, allowHostAccess };
+        const reply = await session.connection.call(clusterMethods.MakeToken, request, {
+          signal: session.signal,
+        });
         if (session.json) return printJson(reply);
         // The notices go to standard error, so that the token alone can be piped.
         for (const line of [...(reply.token ? [createdText(reply.token)] : []), ...reply.notices])
@@ -83,20 +85,6 @@ export function tokenCommand(): Command {
       await callAndPrint(subcommand, clusterMethods.RemoveToken, { id }, () => text);
     });
   return command;
-}
-
-/** @throws CoveyError `refused` if an older peer has ignored the limit */
-async function createToken(
-  { connection, signal }: CliSession,
-  request: { user: string; note: string; seconds: number; deployApp: string; allowHostAccess: boolean },
-): Promise<MakeTokenReply> {
-  const reply = await connection.call(clusterMethods.MakeToken, request, { signal });
-  const isLimited = request.allowHostAccess ? reply.token?.deployApp : reply.token?.restricted;
-  if (request.deployApp === '' || isLimited) return reply;
-  await connection.call(clusterMethods.RemoveToken, { id: reply.token?.id ?? '' }, { signal });
-  throw new CoveyError('refused', 'Cannot create a deploy token: the peer runs an older version of covey.', {
-    hint: 'Finish the upgrade of the cluster, and try again.',
-  });
 }
 
 function createdText({ id, user, until, deployApp }: Token): string {

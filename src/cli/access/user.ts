@@ -193,14 +193,6 @@ async function updateUser(
     };
     const { connection, signal } = session;
     const { user: saved } = await connection.call(clusterMethods.SetUser, { user: updated }, { signal });
-    if (email && saved?.email !== email)
-      throw new CoveyError(
-        'refused',
-        `Saved ${name} without the email address: the peer runs an older version of covey.`,
-        {
-          hint: 'Finish the upgrade of the cluster, and set the address again.',
-        },
-      );
     if (saved)
       printUser(
         { ...saved, apps: current?.apps ?? [], tokens: current?.tokens ?? 0, login: current?.login ?? null },

@@ -1,7 +1,6 @@
 import { Argument, Command } from 'commander';
 import type { FailoverSettings__Output as FailoverSettings } from '../../generated/covey/v1/FailoverSettings.ts';
 import type { SetFailoverRequest } from '../../generated/covey/v1/SetFailoverRequest.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
@@ -59,15 +58,10 @@ export function durableCommand(): Command {
 }
 
 async function setDurable(session: CliSession, request: SetFailoverRequest & { app: string }): Promise<void> {
-  const { app, durable, planOnly } = request;
+  const { app, planOnly } = request;
   await runOperationOnPeer(session, clusterMethods.SetFailover, request);
   if (planOnly) return;
   const settings = await loadSettings(session, app);
-  // An older peer ignores the fields.
-  if (durable !== 'off' && !settings?.durable)
-    throw new CoveyError('refused', `${app} has no durable writes, because the peer is too old for them.`, {
-      hint: 'Upgrade the cluster.',
-    });
   if (session.json || !settings) return;
   print(
     settings.durable

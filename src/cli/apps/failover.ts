@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import type { FailoverReply__Output as FailoverReply } from '../../generated/covey/v1/FailoverReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -64,7 +64,6 @@ export function showFailoverCommand(): Command {
   return new Command('show')
     .description("show an app's failover settings and its last test")
     .argument('[app]', OPTIONAL_APP_HELP)
-    .addOption(new Option('--wait').hideHelp()) // released, but without an effect
     .addHelpText('after', '\nExample:\n  covey failover show shop')
     .action(async (typed: string | undefined, options: Options, command: Command) =>
       showOrConfigure(await appOrDefault(typed, command), undefined, options, command),

@@ -1,7 +1,6 @@
 import { Command, Option } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { deployPreview, type PreviewSpec, previewBranchOf } from '../../workflows/preview.ts';
 import { findDeployedApp, listApps } from '../names/resolve.ts';
@@ -119,7 +118,7 @@ export function preview(): Command {
               const deployed =
                 (await runOperationOnPeer(session, clusterMethods.Deploy, request)).outcome?.app ?? '';
               // The password is printed now, because it would be lost if a later call failed.
-              await confirmProtection(deployed, protection, options, session);
+              await printProtection(deployed, protection, options, session);
               return deployed;
             },
             follow: (name) => connection.call(clusterMethods.Follow, { app: name }, { signal }),
@@ -138,24 +137,17 @@ async function requestedAccess(options: Options, signal: AbortSignal): Promise<R
   return { access: options.public ? 'public' : '', password: '' };
 }
 
-/**
- * Prints how to sign in to a private preview.
- * @throws CoveyError `refused` if an older peer has ignored the requested protection
- */
-async function confirmProtection(
+/** Prints how to sign in to a private preview. */
+async function printProtection(
   name: string,
-  { access, password }: RequestedSiteAccess,
+  { password }: RequestedSiteAccess,
   options: Options,
   session: CliSession,
 ): Promise<void> {
   const [protection] = (await listApps(session)).find((each) => each.name === name)?.protections ?? [];
-  if (protection) {
-    if (!session.json) print('The preview is private.');
-    printSiteLogin({ access: protection.method, password }, options, session);
-  } else if (access !== '' && access !== 'public')
-    throw new CoveyError('refused', `The preview ${name} is public, because the peer cannot protect sites.`, {
-      hint: `No data was copied. Run \`covey app destroy ${name}\`, and finish the upgrade of the cluster.`,
-    });
+  if (!protection) return;
+  if (!session.json) print('The preview is private.');
+  printSiteLogin({ access: protection.method, password }, options, session);
 }
 
 async function warnAboutSharedNode({ name, master }: App, { json, shorten }: CliSession): Promise<void> {

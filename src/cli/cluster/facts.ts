@@ -60,8 +60,6 @@ export interface MachineFacts {
    * The state that Consul is running with. The node's settings may already specify the next one.
    */
   consul: ConsulState;
-  /** True if the installed version of covey can secure Consul. */
-  canSecureConsul: boolean;
   listening: { port: number; program: string }[];
 }
 
@@ -85,7 +83,6 @@ const SINGLE_VALUE_KEYS = [
   'dockerVariant',
   'consul',
   'settled',
-  'closes',
   'bootId',
   'systemd',
   'aptLock',
@@ -150,7 +147,6 @@ export function parseMachineFacts(target: string, text: string): MachineFacts {
     dockerVariant: values.dockerVariant,
     containers: valuesOf('container'),
     consul: consulStateOf(values),
-    canSecureConsul: values.closes === 'yes',
     listening: valuesOf('listens').map((words) => {
       const [port, ...program] = words.split(' ');
       return { port: Number(port), program: program.join(' ') };

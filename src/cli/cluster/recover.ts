@@ -42,7 +42,7 @@ export async function recoverCluster(options: RecoverOptions, command: Command):
   if (!plan && confirmLost === undefined) assertCanConfirm({}, hint);
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
-    // A script that was written for 0.4.0 runs its own failovers afterwards, or omits them on purpose.
+    // A script may run its own failovers afterwards, or omit them on purpose.
     const failsOver = failover || (confirmLost === undefined && process.stdin.isTTY && !json);
     const recover = (request: { planOnly: true } | { lost: string[] }) =>
       connection.call(clusterMethods.RecoverCluster, request, { signal, deadline: RECOVERY_TIMEOUT_MS });

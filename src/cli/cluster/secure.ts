@@ -93,16 +93,10 @@ async function findProblems(nodes: readonly InspectedMachine[], signal: AbortSig
       ({ machine }) =>
         `${machine.target} is not a running node. Run \`docker compose up -d\` in ${NODE_INSTALL_DIR} on it.`,
     );
-  const outdated = nodes.filter(({ facts }) => !facts.canSecureConsul);
-  if (outdated.length > 0)
-    return outdated.map(
-      ({ machine }) =>
-        `${machine.target} has an older version of covey. Upgrade it first (docs/guides/upgrades.md, "Upgrade a single node").`,
-    );
   // After an interrupted run, a node in the `ready` state may not be able to list the nodes yet.
   const queried = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];
   if (!queried) return ['No machine was specified.'];
-  const argv = [COVEY_PATH, 'nodes', '--json'];
+  const argv = [COVEY_PATH, 'node', 'list', '--json'];
   const output = await queried.machine.run(argv, { label: '`covey node list`', signal });
   const members = membersSchema.parse(JSON.parse(output)).nodes.filter(({ state }) => state !== 'left');
   const names = nodes.map(({ facts }) => facts.node.name);
@@ -135,7 +129,7 @@ async function findProblems(nodes: readonly InspectedMachine[], signal: AbortSig
 
 async function runDoctor(machine: SshMachine, signal: AbortSignal) {
   // `covey node doctor` exits with 1 if it finds an error.
-  const argv = ['sh', '-c', `${COVEY_PATH} doctor --json || [ $? = 1 ]`];
+  const argv = ['sh', '-c', `${COVEY_PATH} node doctor --json || [ $? = 1 ]`];
   const output = await machine.run(argv, { label: '`covey node doctor`', signal });
   return doctorSchema.parse(JSON.parse(output)).findings;
 }

@@ -1,7 +1,6 @@
 import { type Argument, Command, type Option } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp, listApps } from '../names/resolve.ts';
-import { translateLine } from '../old-spellings.ts';
 import { print, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 
@@ -81,7 +80,10 @@ const kinds: Readonly<Record<string, Kind>> = {
 
 /** Returns the completions for the word at the cursor, given the words before it. */
 export function findCompletions(program: Command, before: readonly string[], current: string): Completions {
-  const { command, operands, pendingOption } = parseWords(program, currentSpelling(program, before));
+  const { command, operands, pendingOption } = parseWords(
+    program,
+    before[0] === 'help' ? before.slice(1) : before,
+  );
   const app = operands[command.registeredArguments.findIndex((each) => each.name() === 'app')];
   if (pendingOption) return { ...valuesOf(pendingOption), app, typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
@@ -114,17 +116,6 @@ function copyPathCompletions(current: string): Completions {
 
 const noValues = { words: [], kind: undefined };
 
-/** Translates the words, so that the arguments of an old spelling are completed too. */
-function currentSpelling(program: Command, before: readonly string[]): readonly string[] {
-  const needsValue = (word = ''): boolean => findOption(program, word)?.required ?? false;
-  // A global option is left only if the cursor is at its value.
-  if (needsValue(before.at(-1))) return before.slice(-1);
-  const line = before.filter(
-    (word, at) => !findOption(program, word.replace(/=.*/, '')) && !needsValue(before[at - 1]),
-  );
-  return translateLine(line[0] === 'help' ? line.slice(1) : line).line;
-}
-
 /**
  * Returns the command that the words select, its arguments so far, and the option that still needs
  * a value, if any.
@@ -153,7 +144,6 @@ function parseWords(
 
 const takesValue = ({ required, optional }: Option): boolean => required || optional;
 
-/** Also finds hidden options, such as the former name of a flag. */
 function findOption(command: Command, flag: string): Option | undefined {
   const own = command.options.find(({ long, short }) => long === flag || short === flag);
   return own ?? (command.parent ? findOption(command.parent, flag) : undefined);
@@ -179,8 +169,7 @@ function valuesOf(parameter: Option | Argument): { words: readonly Candidate[]; 
   const name =
     'flags' in parameter ? (/[<[]([^>\]]+)[>\]]/.exec(parameter.flags)?.[1] ?? '') : parameter.name();
   const words = (parameter.argChoices ?? []).map((value) => ({ value, description: '' }));
-  const isServiceOption = 'flags' in parameter && parameter.long === '--service';
-  return { words, kind: isServiceOption ? 'services' : kinds[name] };
+  return { words, kind: kinds[name] };
 }
 
 interface Candidate {

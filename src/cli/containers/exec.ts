@@ -1,4 +1,4 @@
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import type { ExecStart } from '../../generated/covey/v1/ExecStart.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { listApps } from '../names/resolve.ts';
@@ -32,7 +32,6 @@ export function execCommand(): Command {
     .argument('<app>', APP_HELP)
     .argument('[service]', 'use a container of this service; optional if the app has only one service')
     .argument('[command...]', 'program and arguments, after `--`; no shell interprets them')
-    .addOption(new Option('--service <name>', 'the same as the argument `service`').hideHelp())
     .option('--container <name>', 'use this container')
     .option(
       '--node <node>',
@@ -41,18 +40,15 @@ export function execCommand(): Command {
   return addRemoteCommandOptions(exec)
     .addHelpText('after', help)
     .action(async (app: string) => {
-      const { service = '', container = '', node = '' } = exec.opts<ExecCommandOptions>();
+      const { container = '', node = '' } = exec.opts<ExecCommandOptions>();
       const argv = exec.args.slice(1);
       if (argv.length === 0) exec.error("error: missing required argument 'command'");
       // The parser drops `--`, so its position comes from the original arguments.
       const dashes = process.argv.indexOf('--');
       const wordsBeforeDashes =
         dashes < 0 ? undefined : Math.max(0, argv.length - process.argv.slice(dashes + 1).length);
-      await runRemoteCommand(
-        exec,
-        clusterMethods.Exec,
-        { app, argv, service, container, node },
-        (start, session) => withPositionalService(start, wordsBeforeDashes, session),
+      await runRemoteCommand(exec, clusterMethods.Exec, { app, argv, container, node }, (start, session) =>
+        withPositionalService(start, wordsBeforeDashes, session),
       );
     });
 }
@@ -76,9 +72,9 @@ async function withPositionalService(
   wordsBeforeDashes: number | undefined,
   session: CliSession,
 ): Promise<ExecStart> {
-  const { app, service, container, node, argv: [first = '', ...rest] = [] } = start;
+  const { app, container, node, argv: [first = '', ...rest] = [] } = start;
   const [second] = rest;
-  if (service || container || wordsBeforeDashes === 0 || !second || second.startsWith('-')) return start;
+  if (container || wordsBeforeDashes === 0 || !second || second.startsWith('-')) return start;
   const { services = [] } = (await listApps(session)).find(({ name }) => name === app) ?? {};
   const selected = { ...start, service: first, argv: rest };
   const isSeparated = wordsBeforeDashes === 1;

@@ -40,7 +40,6 @@ export function logsCommand(): Command {
     .description("show the logs of an app's containers")
     .argument('[app]', OPTIONAL_APP_HELP)
     .argument('[service...]', 'show only these services')
-    .addOption(new Option('--service <name>', 'the same as the argument `service`').hideHelp())
     .option('--container <name>', 'show only this container')
     .option(
       '--node <node>',
@@ -91,7 +90,7 @@ async function showLogs(
   flags: LogFlags,
   session: CliSession,
 ): Promise<void> {
-  const services = [...new Set([...named, ...(flags.service ? [flags.service] : [])])];
+  const services = [...new Set(named)];
   // A request selects one service or all of them, so several services are filtered here.
   const options = { ...flags, service: services.length === 1 ? services.join() : '' };
   const isShown = ({ service }: LogsEvent) => services.length < 2 || services.includes(service);
@@ -113,10 +112,9 @@ async function showLogs(
   }
 }
 
-/** An older peer lists no services. */
 function assertServicesExist({ name, services }: App, requested: readonly string[]): void {
   const unknown = requested.find((each) => !services.includes(each));
-  if (unknown === undefined || services.length === 0) return;
+  if (unknown === undefined) return;
   throw serviceNotFoundError(name, unknown, services);
 }
 

@@ -10,7 +10,7 @@ type AppSource = (session: CliSession) => Promise<readonly string[]>;
 
 /** How a command resolves the app name that the user typed. */
 export interface AppLookup {
-  /** `any` for read-only commands. Default: `word`, as in version 0.2.0. */
+  /** `any` for read-only commands. Default: `word`. */
   readonly prefix?: PrefixRule;
   /** An app from here is chosen over a deployed app only if the user typed its full name. */
   readonly fallback?: AppSource;

@@ -50,7 +50,7 @@ const stateCell = (app: App): string =>
 
 /**
  * Returns a text such as `live`, `maintenance`, `down, maintenance`, `stopped`, `importing` or
- * `live, worker stopped`. Older peers report no state.
+ * `live, worker stopped`.
  */
 export function appStateText({ state, maintenance, stopped, importing }: App): string {
   const isLive = state === '' || state === 'live';

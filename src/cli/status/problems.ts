@@ -1,5 +1,4 @@
 import type { Problem__Output as Problem } from '../../generated/covey/v1/Problem.ts';
-import type { Severity } from '../../lib/problem.ts';
 import { countText, sanitizeLine } from '../output.ts';
 
 type Printed = Pick<Problem, 'message' | 'fix'>;
@@ -8,21 +7,15 @@ type Printed = Pick<Problem, 'message' | 'fix'>;
 const SAVED_DATA_REASONS = ['removed-data', 'rolled-back-data', 'undone-data'];
 
 /** Returns the problems section of `covey status` and `covey app show`. */
-export function problemsText(reply: { problems: readonly string[]; details: readonly Problem[] }): string {
-  const problems = select('error', reply.details, reply.problems);
+export function problemsText({ details }: { details: readonly Problem[] }): string {
+  const problems = details.filter(({ severity }) => severity === 'error');
   return problems.length === 0 ? 'All is well.' : section('Problems:', problems);
 }
 
 /** Returns undefined if there are no notices. Without `showsAll`, safety snapshots share one line. */
-export function noticesText(
-  reply: {
-    notices: readonly string[];
-    details: readonly Problem[];
-  },
-  showsAll = false,
-): string | undefined {
+export function noticesText(reply: { details: readonly Problem[] }, showsAll = false): string | undefined {
   const details = showsAll ? reply.details : withSavedDataSummary(reply.details);
-  const notices = select('notice', details, reply.notices);
+  const notices = details.filter(({ severity }) => severity === 'notice');
   return notices.length === 0 ? undefined : section('Notices:', notices);
 }
 
@@ -34,12 +27,6 @@ function withSavedDataSummary(details: readonly Problem[]): readonly Problem[] {
   const volumes = countText(new Set(saved.map(({ volume }) => volume)).size, 'volume');
   const message = `Safety snapshots store earlier data of ${volumes}. To list, restore or delete them, run \`covey status --all\`.`;
   return [...details.filter((each) => !isSavedData(each)), { ...first, message, fix: '' }];
-}
-
-/** Falls back to `texts` for an older peer, which sends no details. */
-function select(severity: Severity, details: readonly Problem[], texts: readonly string[]): Printed[] {
-  if (details.length === 0) return texts.map((message) => ({ message, fix: '' }));
-  return details.filter((problem) => problem.severity === severity);
 }
 
 /**

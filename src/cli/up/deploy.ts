@@ -63,7 +63,7 @@ export async function deployWithSettings(
     return await deployWithSettings(session, { ...changes, ...tested }, { ...options, rehearse: false });
   }
   // A dry run would delay every redeploy by a second, although few of them need a confirmation.
-  if (stored?.canRefuseDataRisks && !yes && !plan && !planned && start !== false) {
+  if (stored?.hasSettings && !yes && !plan && !planned && start !== false) {
     try {
       return await reviewAndDeploy(session, { ...changes, refuseDataRisks: true }, options);
     } catch (thrown) {

@@ -1,4 +1,4 @@
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import type { RestoreRequest } from '../../generated/covey/v1/RestoreRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { runClusterRestore } from '../backups/cluster.ts';
@@ -63,10 +63,7 @@ Examples:
 export function snapshotRestoreCommand(): Command {
   const command = new Command('restore')
     .description("restore an app's data from snapshots")
-    .usage('[options] <app>')
-    .argument('[app]', APP_HELP);
-  // The released spelling of this command accepts these flags even without a backup.
-  for (const option of backupOptions()) command.addOption(option.hideHelp());
+    .argument('<app>', APP_HELP);
   return addRestoreOptions(command).addHelpText('after', snapshotHelp).action(restore);
 }
 
@@ -74,24 +71,18 @@ export function backupRestoreCommand(): Command {
   const command = new Command('restore')
     .description("restore an app's data, all apps or the cluster data from backups")
     .argument('[app]', `${APP_HELP}; it may be a removed app`)
-    .addOption(new Option('--from-backup').default(true).hideHelp());
-  for (const option of [...backupOptions(), openOption()]) command.addOption(option);
-  command.option('--online', 'with `--from`, create an ordinary app instead of an offline preview');
-  return addRestoreOptions(command).addHelpText('after', backupHelp).action(restore);
+    .option('--all', 'restore every backed-up app that is missing from the cluster')
+    .option('--consul', 'restore the cluster data in Consul, such as users, tokens and secrets')
+    .option('--overwrite', 'also replace existing entries that differ from the backup (requires `--consul`)')
+    .option('--master <node>', 'run a removed app on this node (default: the node that uploaded the backup)')
+    .addOption(openOption())
+    .option('--online', 'with `--from`, create an ordinary app instead of an offline preview');
+  return addRestoreOptions(command)
+    .addHelpText('after', backupHelp)
+    .action((app: string | undefined, options: Options) =>
+      restore(app, { ...options, fromBackup: true }, command),
+    );
 }
-
-const backupOptions = (): Option[] => [
-  new Option('--all', 'restore every backed-up app that is missing from the cluster'),
-  new Option('--consul', 'restore the cluster data in Consul, such as users, tokens and secrets'),
-  new Option(
-    '--overwrite',
-    'also replace existing entries that differ from the backup (requires `--consul`)',
-  ),
-  new Option(
-    '--master <node>',
-    'run a removed app on this node (default: the node that uploaded the backup)',
-  ),
-];
 
 function addRestoreOptions(command: Command): Command {
   return command
@@ -118,9 +109,6 @@ function addRestoreOptions(command: Command): Command {
 
 async function restore(app: string | undefined, options: Options, command: Command): Promise<void> {
   const { all = false, consul = false, overwrite, fromBackup, volume, snapshot, to } = options;
-  if (!fromBackup && (all || consul))
-    command.error('error: `--all` and `--consul` require `covey backup restore`');
-  if (!fromBackup && app === undefined) command.error("error: missing required argument 'app'");
   if ([app !== undefined, all, consul].filter(Boolean).length !== 1)
     command.error('error: specify exactly one of an app, `--all` and `--consul`');
   const hasSingleAppOption = volume || snapshot || to;

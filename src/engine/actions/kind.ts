@@ -59,8 +59,8 @@ export interface NodeStepKind<A, Deps = unknown> extends Traits<A> {
   fillUndo?(action: A, results: StepResults): A;
   /** The step loads the fetched source and does not change it. See `withSourceCache`. */
   loadsSource?: true;
-  /** The app works without this step, so it is skipped if an older peer does not support it. */
-  optional?: true;
+  /** The step leaves nothing to undo, so an undo does not wait for its node, which may be down. */
+  skipsUndo?: true;
 }
 
 /** A step kind that runs on the coordinator. */

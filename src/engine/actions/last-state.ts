@@ -36,7 +36,7 @@ export async function saveLastState(
 /** Saves the last snapshots of earlier volumes whose names the app now uses. */
 export const saveLastStateStep = defineNodeStep({
   schema: z.object({ kind: z.literal('save-last-state'), snapshots: z.array(z.string()) }),
-  optional: true,
+  skipsUndo: true,
   run: async ({ store }: { store: VolumeStore }, { snapshots }, { signal }) => {
     for (const snapshot of snapshots) await saveLastState(store, snapshot, signal);
   },

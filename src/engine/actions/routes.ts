@@ -46,7 +46,7 @@ export const checkStep = defineNodeStep({
 export const certificatesStep = defineNodeStep({
   schema: z.object({ kind: z.literal('certificates'), node: z.string(), hosts: z.array(z.string()) }),
   light: true,
-  optional: true,
+  skipsUndo: true,
   run: async (
     { copyCertificatesFromNode }: { copyCertificatesFromNode: CopyCertificatesFromNode },
     { node, hosts },

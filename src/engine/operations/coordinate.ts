@@ -10,7 +10,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { retry } from '../../lib/retry.ts';
 import { timeoutSignal } from '../../lib/timeout.ts';
-import type { CoordinatorDeps, CoordinatorOptions, ReportStepProgress } from '../actions/action.ts';
+import type { CoordinatorDeps, CoordinatorOptions } from '../actions/action.ts';
 import { stepKindOf } from '../actions/table.ts';
 import { undoRemarksOf } from '../actions/volume-undo.ts';
 import type { EngineContext } from '../context.ts';
@@ -159,7 +159,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     measureBaseline: (node, target, signal) => {
       const action = { kind: 'baseline', ...target } as const;
       const step = { id: `baseline@${node}`, node, title: 'probe the app', afterCommit: false, action };
-      // The step changes nothing and is not in the journal, where an older peer could not read it.
+      // The step changes nothing, so it is not in the journal.
       return run(step, { signal, results: new Map(), report: () => undefined });
     },
     releaseHold: async (signal) => {
@@ -183,7 +183,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
 
   const run: Performer['run'] = async (step, options) => {
     const { action } = step;
-    const { signal, results, report } = options;
+    const { signal, results } = options;
     const kind = stepKindOf(action);
     if (kind.by === 'coordinator') return kind.run(coordinatorDeps, action, { step, signal, results });
     const landsFor = step.app === undefined ? undefined : { app, fence: lock.fence };
@@ -196,8 +196,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
     };
     const filled = kind.fill ? kind.fill(action, fillContext) : action;
     if (filled === undefined) return undefined;
-    const running = performer.run({ ...step, action: filled }, options);
-    return kind.optional ? skipIfUnsupported(running, report) : running;
+    return performer.run({ ...step, action: filled }, options);
   };
 
   /** Runs a step, and records for how long it kept requests waiting. */
@@ -241,8 +240,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
         const kind = stepKindOf(step.action);
         heldBeforeUndoMs ??= hold.age();
         if (kind.by === 'coordinator') return kind.undo?.(coordinatorDeps, step.action, options.signal);
-        // These steps leave nothing to undo, and the node may be down or may not support them.
-        if (kind.optional || step.app !== undefined) return undefined;
+        if (kind.skipsUndo || step.app !== undefined) return undefined;
         if (step.action.kind === 'stop' && step.action.running) await hold.withdrawNextSites(options.signal);
         await preventSecondWriter(deps, context, step, options);
         const action = kind.fillUndo?.(step.action, journal.results()) ?? step.action;
@@ -262,17 +260,4 @@ function commitConflictError(app: string): CoveyError {
       hint: `Check the app with \`covey app show ${app}\`, then run the command again.`,
     },
   );
-}
-
-/**
- * Tolerates the `invalid` error with which an older peer rejects an unknown step. Rethrows others.
- */
-async function skipIfUnsupported(running: Promise<unknown>, report: ReportStepProgress): Promise<unknown> {
-  try {
-    return await running;
-  } catch (thrown) {
-    const { code, message } = asCoveyError(thrown);
-    if (code !== 'invalid') throw thrown;
-    return report(message);
-  }
 }

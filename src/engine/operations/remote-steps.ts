@@ -4,7 +4,7 @@ import type { ReportStepProgress } from '../actions/action.ts';
 import type { Step } from '../plan.ts';
 import type { Performer } from '../runner.ts';
 
-/** How long a step may send nothing. Peers of version 0.1.0 send no heartbeats. */
+/** How long a step may send nothing. */
 export const STEP_IDLE_TIMEOUT_MS = 30 * 60_000;
 
 /** An operation, and the fencing number of its app's lock. */

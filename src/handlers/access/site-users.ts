@@ -7,8 +7,7 @@ import { isEmailAddress, isGrantedSite } from '../../lib/input-rules.ts';
 const MAX_SITES = 100;
 
 /**
- * Returns the sites and the email address to store. Those that the request omits stay as they are,
- * because an older client sends neither.
+ * Returns the sites and the email address to store. Those that the request omits stay as they are.
  * @throws CoveyError `invalid`
  */
 export function validateSiteFields(

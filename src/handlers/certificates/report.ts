@@ -163,7 +163,6 @@ export function retryCertificatesHandler({
         hosts.push(host);
       }
     }
-    // An older peer reports no waiting orders, and does not support the call.
     const masters = new Set(
       apps.filter((each) => hasWaitingOrder(memory, each)).map(({ record }) => record.master),
     );

@@ -253,7 +253,6 @@ export function findingProblems(nodes: readonly NodeStatus[]): Problem[] {
 
 const genericReason = ({ state }: Finding) => (state === 'error' ? 'check-failed' : 'check-warning');
 
-/** Also handles an older peer's finding about several apps, which no tenant may see. */
 function nodeProblem(node: string, finding: Finding): Problem {
   const { check, state, found } = finding;
   return statusProblem(genericReason(finding), {

@@ -123,17 +123,11 @@ export function checkOwnerQuotas(
     : [];
 }
 
-/**
- * Returns the error for a node whose peer would accept a tenant's release without validating it.
- */
+/** Returns the error for a node that has not validated a tenant's release. */
 function tenantPolicyUnsupportedError(node: string): CoveyError {
-  return new CoveyError(
-    'refused',
-    `${node} runs an older version of covey, which cannot check a tenant's app against the tenant policy.`,
-    {
-      hint: `Upgrade ${node}, or deploy to another node.`,
-    },
-  );
+  return new CoveyError('refused', `${node} has not checked the app against the tenant policy.`, {
+    hint: `Check the version of ${node} with \`covey version\`, or deploy to another node.`,
+  });
 }
 
 /**

@@ -106,7 +106,6 @@ export function volumeProblems(nodes: readonly NodeStatus[]): Problem[] {
   });
 }
 
-/** Returns undefined for an older peer, which sends no reason and includes the fix in `trouble`. */
 export function volumeTroubleFix({ troubleReason }: VolumeStatus): string | undefined {
   if (troubleReason === 'volume-not-on-btrfs') return 'Deploy the app again to copy its data to BTRFS.';
   if (troubleReason !== 'volume-blocked') return undefined;

@@ -25,7 +25,7 @@ export interface OfferedBulkStream extends Disposable {
 
 /**
  * Opens a bulk stream, which closes when `signal` aborts. Returns undefined if that is impossible,
- * for example without TLS, through a gRPC proxy, or if the peer runs version 0.3.0.
+ * for example without TLS or through a gRPC proxy.
  */
 export async function offerBulkStream(
   target: PeerTarget,

@@ -164,7 +164,7 @@ export function useDatabaseCluster(
 
   /** Runs a program in a member with `covey exec`, as an operator would, and returns its output. */
   async function exec(argv: readonly string[], input = ''): Promise<string> {
-    const all = ['covey', 'exec', app.name, '--service', 'db', '--', ...argv];
+    const all = ['covey', 'exec', app.name, 'db', '--', ...argv];
     const { exitCode, stdout, stderr } = await runOn('node1', all, { input });
     if (exitCode !== 0)
       throw new Error(`${argv.join(' ')} exited with status ${exitCode}: ${stdout}${stderr}`);

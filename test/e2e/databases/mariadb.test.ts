@@ -28,7 +28,7 @@ it('the backups app restores a database to a point in time', { timeout: LONG_TIM
   const secrets = { 'db-password': await exec(['database', '--backups']) };
   const backups = await deployClient('mariadb-backups', { secrets });
   const dumpAt = (when: string, database = 'shop') =>
-    must('node1', 'covey', 'exec', backups.name, '--service', 'backups', '--', 'past', when, database);
+    must('node1', 'covey', 'exec', backups.name, 'backups', '--', 'past', when, database);
   await query('node1', "CREATE TABLE orders (what text); INSERT INTO orders VALUES ('of the morning')");
   await eventually(
     () => dumpAt('now'),

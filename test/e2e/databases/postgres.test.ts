@@ -116,7 +116,7 @@ it('the backups app restores a database to a point in time', { timeout: LONG_TIM
   const before = await now();
   await query('node1', 'DELETE FROM orders');
   const dumpAt = (when: string) =>
-    must('node1', 'covey', 'exec', backups.name, '--service', 'backups', '--', 'past', when, 'shop');
+    must('node1', 'covey', 'exec', backups.name, 'backups', '--', 'past', when, 'shop');
   const restored = (await exec(['database', 'shop_before'])).trim();
   await exec(
     ['leader', 'psql', '-c', 'SET ROLE shop_before', '-f', '-', 'shop_before'],

@@ -135,7 +135,7 @@ it('restores the data and the variables from a backup, after the app and its sna
   // The slave uploads the backup, and only that node has the directory.
   const slave = String((await record(APP))?.slave);
   await must(slave, 'mkdir', BACKUPS);
-  const store = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
+  const store = ['covey', 'backup', 'store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
   const { exitCode, stderr } = await runOn(slave, store, { input: 'RESTIC_PASSWORD=correct horse battery' });
   expect(exitCode, stderr).toBe(0);
   await must(slave, 'covey', 'backup', 'create', APP);

@@ -191,7 +191,7 @@ docker update --restart unless-stopped covey-peer`,
 /** Waits until the node's peer responds. */
 export const waitForPeer = (node: string) =>
   eventually(
-    () => runOn(node, ['docker', 'exec', 'covey-peer', 'covey', 'health']),
+    () => runOn(node, ['docker', 'exec', 'covey-peer', 'covey', 'debug', 'health']),
     ({ exitCode }) => exitCode === 0,
     120_000,
     2_000,

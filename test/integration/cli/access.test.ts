@@ -124,7 +124,7 @@ const agency = { role: 'tenant', limits: { repositories: ['git.example.com/agenc
 
 test('an admin creates, changes and blocks users', async () => {
   const { access, run, outputOf } = await startCli();
-  expect(await outputOf(['whoami'])).toBe('alice: admin');
+  expect(await outputOf(['user', 'whoami'])).toBe('alice: admin');
   const created = await outputOf(['user', 'add', 'agency', ...tenant]);
   expect(created).toContain('agency: tenant\n  repositories  git.example.com/agency/*\n');
   expect(created).toContain('memory        4 GiB\n');
@@ -140,8 +140,10 @@ test('an admin creates, changes and blocks users', async () => {
 test('a tenant sees only their own apps, and a denied call names the required role', async () => {
   await put('agency', agency);
   const { run, outputOf } = await startCli();
-  expect(JSON.parse(await outputOf(['apps', '--json'], 'agency')).apps).toMatchObject([{ name: ownApp }]);
-  expect(await outputOf(['whoami'], 'agency')).toMatch(
+  expect(JSON.parse(await outputOf(['app', 'list', '--json'], 'agency')).apps).toMatchObject([
+    { name: ownApp },
+  ]);
+  expect(await outputOf(['user', 'whoami'], 'agency')).toMatch(
     /^agency: tenant\n +repositories +git.example.com.agency/,
   );
   const refused = await run(['user', 'list'], 'agency');
@@ -154,7 +156,7 @@ test('a tenant sees only their own apps, and a denied call names the required ro
 test('covey token add prints only the token to standard output, and does not store its secret', async () => {
   await put('agency', agency);
   const { access, run, outputOf } = await startCli();
-  const token = await run(['token', 'add', 'agency', '--note', 'CI', '--for', '90d']);
+  const token = await run(['user', 'token', 'add', 'agency', '--note', 'CI', '--for', '90d']);
   expect(token.stdout).toMatch(/^covey_\S+$/);
   expect(token.stderr).toMatch(
     /^covey: Created token \w+ for agency, valid until \S+Z. It will not be shown again.$/,
@@ -164,22 +166,22 @@ test('covey token add prints only the token to standard output, and does not sto
   expect(stored[0]?.value).not.toContain(token.stdout.split('_')[2]);
   await until(() => access.acceptsTokens());
   expect(access.recognise({ token: token.stdout })).toMatchObject({ user: 'agency', role: 'tenant' });
-  expect(await outputOf(['token', 'list'])).toMatch(/agency +CI +alice/);
+  expect(await outputOf(['user', 'token', 'list'])).toMatch(/agency +CI +alice/);
 });
 
 test('a token authenticates its user, and revoking it cancels their running calls', async () => {
   await put('agency', agency);
   const { access, run, outputOf } = await startCli();
-  const { stdout: token } = await run(['token', 'add', 'agency']);
+  const { stdout: token } = await run(['user', 'token', 'add', 'agency']);
   await until(() => access.acceptsTokens());
   const [, id = ''] = token.split('_');
   const tokenEnv = { COVEY_TOKEN: token, COVEY_TLS_DIR: '' };
-  expect((await run(['whoami'], tokenEnv)).stdout).toMatch(
+  expect((await run(['user', 'whoami'], tokenEnv)).stdout).toMatch(
     `agency: tenant, authenticated with token ${id}\n`,
   );
-  const watching = run(['watch'], tokenEnv);
+  const watching = run(['cluster', 'watch'], tokenEnv);
   await until(() => watchCount > 0, 20_000);
-  await outputOf(['token', 'remove', id]);
+  await outputOf(['user', 'token', 'remove', id]);
   expect(await watching).toMatchObject({
     exitCode: 77,
     stderr: expect.stringContaining(`The token ${id} is not valid`),
@@ -201,7 +203,7 @@ test('a blocked or removed user is denied access', async () => {
   const { access, run, outputOf } = await startCli();
   expect(await outputOf(['user', 'block', 'agency'])).toContain('agency: tenant, blocked');
   await until(() => !isAccepted(access, 'agency'));
-  expect(await run(['apps'], 'agency')).toMatchObject({ exitCode: 77 });
+  expect(await run(['app', 'list'], 'agency')).toMatchObject({ exitCode: 77 });
   await outputOf(['user', 'unblock', 'agency']);
   await until(() => isAccepted(access, 'agency'));
   expect(await outputOf(['user', 'remove', 'agency'])).toContain(
@@ -231,7 +233,7 @@ describe('revocation', () => {
     });
     const node = peerArgs(await serve(access));
     await covey(['user', 'add', 'ci', '--role', 'viewer', ...node]);
-    const { stdout: text } = await covey(['token', 'add', 'ci', ...node]);
+    const { stdout: text } = await covey(['user', 'token', 'add', 'ci', ...node]);
     const acceptsToken = ({ recognise }: NodeAccess) => {
       try {
         return recognise({ token: text }).role === 'viewer';
@@ -241,9 +243,9 @@ describe('revocation', () => {
     };
     await until(() => acceptsToken(one.access) && acceptsToken(two.access));
     const before = notifications;
-    const { tokens: all } = JSON.parse((await covey(['token', 'list', '--json', ...node])).stdout);
+    const { tokens: all } = JSON.parse((await covey(['user', 'token', 'list', '--json', ...node])).stdout);
     const startedAt = performance.now();
-    await covey(['token', 'remove', all[0].id, ...node]);
+    await covey(['user', 'token', 'remove', all[0].id, ...node]);
     await until(() => !acceptsToken(one.access) && !acceptsToken(two.access));
     expect(performance.now() - startedAt).toBeLessThan(5_000);
     expect(notifications).toBeGreaterThan(before);

@@ -39,15 +39,15 @@ async function startRecordingPeer() {
 test.each([
   [['logs', 'wordpress'], ['wordpress_master.e3761']],
   [['logs', 'guestbook'], ['guestbook-my3ynqjp_master.4b85b']],
-  [['history', 'guest'], ['guestbook-my3ynqjp_master.4b85b']],
+  [['app', 'history', 'guest'], ['guestbook-my3ynqjp_master.4b85b']],
   [['logs', 'shop_qualif'], ['shop_qualif.4f94d']],
-  [['snapshot', 'wordpress', '--plan'], ['wordpress_master.e3761']],
+  [['snapshot', 'create', 'wordpress', '--plan'], ['wordpress_master.e3761']],
   [
-    ['migrate', 'shop_master', 'shop_qualif', '--plan'],
+    ['app', 'migrate', 'shop_master', 'shop_qualif', '--plan'],
     ['shop_master.ddb14', 'shop_qualif.4f94d'],
   ],
   // An unknown name is passed on, because it may belong to a destroyed app.
-  [['history', 'blog'], ['blog']],
+  [['app', 'history', 'blog'], ['blog']],
 ])('covey %j resolves to %j', async (args, names) => {
   const { requested, run } = await startRecordingPeer();
   expect(await run(...args)).toMatchObject({ exitCode: 0 });
@@ -57,7 +57,7 @@ test.each([
 test.each([
   [['logs', 'press'], 'press', 'wordpress, wordpress-old'],
   // A command that changes an app needs the complete name of its repository.
-  [['restore', 'guestbook', '--yes'], 'guestbook', 'guestbook-my3ynqjp'],
+  [['snapshot', 'restore', 'guestbook', '--yes'], 'guestbook', 'guestbook-my3ynqjp'],
   [
     ['move', 'wrodpress', '--to', 'node2'],
     'wrodpress',

@@ -66,7 +66,7 @@ describe('covey app', () => {
 
   test('prints the record, containers, volumes and releases', async () => {
     const served = await startPeerWithApp();
-    const { stdout, stderr, exitCode } = await covey(['app', name, ...peerArgs(served)]);
+    const { stdout, stderr, exitCode } = await covey(['app', 'show', name, ...peerArgs(served)]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(stdout.split('\n')).toEqual([
       'shop_master.ddb14',
@@ -98,6 +98,7 @@ describe('covey app', () => {
     const unreplicated = ['shop_cache', 'web:/srv/box'];
     const { stdout } = await covey([
       'app',
+      'show',
       name,
       ...peerArgs(await startPeerWithApp({ app: { ...record, unreplicated } })),
     ]);
@@ -114,6 +115,7 @@ describe('covey app', () => {
     ];
     const { stdout } = await covey([
       'app',
+      'show',
       name,
       ...peerArgs(await startPeerWithApp({ app: { ...record, balanced } })),
     ]);
@@ -127,11 +129,11 @@ describe('covey app', () => {
   test('shows the operation that holds the lock, and its caller', async () => {
     const since = Date.UTC(2026, 2, 1, 10);
     const lock = { operation: 'deploy', node: 'node2', by: 'bob', since };
-    const held = await covey(['app', name, ...peerArgs(await startPeerWithApp({ lock }))]);
+    const held = await covey(['app', 'show', name, ...peerArgs(await startPeerWithApp({ lock }))]);
     expect(held.stdout).toContain(
       '\n  locked      deploy by bob, coordinated by node2 since 2026-03-01T10:00:00Z\n',
     );
-    const foreign = await covey(['app', name, ...peerArgs(await startPeerWithApp({ lock: {} }))]);
+    const foreign = await covey(['app', 'show', name, ...peerArgs(await startPeerWithApp({ lock: {} }))]);
     expect(foreign.stdout).toContain(
       '\n  locked      by a client that is not a peer; inspect the key under `lock/`',
     );
@@ -152,7 +154,7 @@ describe('covey app', () => {
         { reason: 'slave-unreachable', severity: 'error', message: 'node2 is unreachable.' },
       ],
     });
-    const { stdout, exitCode } = await covey(['app', name, ...peerArgs(served)]);
+    const { stdout, exitCode } = await covey(['app', 'show', name, ...peerArgs(served)]);
     expect(exitCode).toBe(1);
     expect(stdout).toContain('  replica     node2 (unreachable)');
     expect(stdout).toMatch(/\nid-1 .* runs {3}\? {7}\?\n/);
@@ -163,7 +165,7 @@ describe('covey app', () => {
       '    Deploy it.',
       '  node2 is unreachable.',
     ]);
-    const json = await covey(['app', name, '--json', ...peerArgs(served)]);
+    const json = await covey(['app', 'show', name, '--json', ...peerArgs(served)]);
     expect(json.exitCode).toBe(1);
     expect(JSON.parse(json.stdout)).toMatchObject({
       app: record,
@@ -188,7 +190,7 @@ describe('covey app', () => {
     const app = { name, error: 'not JSON', generation: 7 };
     const emptyState = { nodes: [], volumes: [], releases: [], releasesKnown: false, lastOperation: null };
     const served = await startPeerWithApp({ app, ...emptyState, problems: ['not JSON'] });
-    const { stdout, exitCode } = await covey(['app', name, ...peerArgs(served)]);
+    const { stdout, exitCode } = await covey(['app', 'show', name, ...peerArgs(served)]);
     expect(exitCode).toBe(1);
     expect(stdout).toMatch(/^shop_master\.ddb14\n {2}state {7}error\n {2}generation {2}7\n/);
     expect(stdout).toMatch(/shop-web-1 {2}running \(healthy\)\n\nProblems:\n {2}not JSON$/);
@@ -196,7 +198,7 @@ describe('covey app', () => {
 
   test('exits with 66 for an unknown app', async () => {
     const served = await startPeerWithApp();
-    expect(await covey(['app', 'nope', ...peerArgs(served)])).toMatchObject({
+    expect(await covey(['app', 'show', 'nope', ...peerArgs(served)])).toMatchObject({
       exitCode: 66,
       stdout: '',
       stderr: 'covey: There is no app nope.\nRun `covey app list` to list the apps.',
@@ -258,8 +260,8 @@ describe('covey move', () => {
   test.each([
     ['keeps its replica by default', [], 'node3', 'node2'],
     ['swaps master and replica if it moves to its replica', [], 'node2', 'node1'],
-    ['gets the replica from --replica', ['--slave', 'node1'], 'node3', 'node1'],
-    ['has no replica with --no-replica', ['--no-slave'], 'node2', ''],
+    ['gets the replica from --replica', ['--replica', 'node1'], 'node3', 'node1'],
+    ['has no replica with --no-replica', ['--no-replica'], 'node2', ''],
   ])('the app %s', async (_, options, to, slave) => {
     const { requests, move } = await startMovePeer();
     const { stdout } = await move('--to', to, '--plan', ...options);
@@ -269,7 +271,11 @@ describe('covey move', () => {
 
   test.each([
     ['fails over by name', ['--to', 'node2', '--from-replica', '--yes'], { fromReplica: true, slave: '' }],
-    ['changes only the replica', ['--to', 'node1', '--slave', 'node3'], { master: 'node1', slave: 'node3' }],
+    [
+      'changes only the replica',
+      ['--to', 'node1', '--replica', 'node3'],
+      { master: 'node1', slave: 'node3' },
+    ],
   ])('%s, with the running commit', async (_, options, expected) => {
     const { requests, move } = await startMovePeer();
     await move(...options);

@@ -37,10 +37,10 @@ describe('saved clusters', () => {
   test('the first cluster is the default until covey cluster use selects another', async () => {
     await startSavedCluster('office');
     await startSavedCluster('club');
-    expect((await runCli(['apps'])).stdout).toContain('app-of-office');
+    expect((await runCli(['app', 'list'])).stdout).toContain('app-of-office');
     const chosen = await runCli(['cluster', 'use', 'club']);
     expect(chosen).toMatchObject({ exitCode: 0, stdout: 'The default cluster is now club.' });
-    expect((await runCli(['apps'])).stdout).toContain('app-of-club');
+    expect((await runCli(['app', 'list'])).stdout).toContain('app-of-club');
   });
 
   test('options take precedence over the environment, and the environment over the default cluster', async () => {
@@ -48,7 +48,7 @@ describe('saved clusters', () => {
     await startSavedCluster('club');
     await startSavedCluster('lab');
     const clusterUsedBy = async (args: string[], env: Record<string, string>) =>
-      /app-of-(\w+)/.exec((await runCli(['apps', ...args], env)).stdout)?.[1];
+      /app-of-(\w+)/.exec((await runCli(['app', 'list', ...args], env)).stdout)?.[1];
     expect(await clusterUsedBy([], { COVEY_CLUSTER: 'club' })).toBe('club');
     expect(await clusterUsedBy([], { COVEY_CLUSTER: 'club', COVEY_PEERS: addressOf(office) })).toBe('office');
     const env = { COVEY_CLUSTER: 'club', COVEY_PEERS: addressOf(office), COVEY_TLS_DIR: '/nowhere' };
@@ -63,7 +63,7 @@ describe('saved clusters', () => {
       Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey app list`.' })),
     });
     await saveCluster({ name: 'club', peers: [addressOf(served)], keys: await aliceKeys() });
-    const { stderr } = await runCli(['--cluster', 'club', 'nodes']);
+    const { stderr } = await runCli(['--cluster', 'club', 'node', 'list']);
     const [, suggested = ''] = /`covey ([^`]+)`/.exec(stderr) ?? [];
     expect((await runCli(suggested.split(' '))).stdout).toContain('app-of-club');
   });
@@ -75,7 +75,7 @@ describe('saved clusters', () => {
       Nodes: () => Promise.reject(new CoveyError('refused', 'Not now.', { hint: 'Run `covey app list`.' })),
     });
     const flags = ['--peer', addressOf(served), '--tls-dir', certificates.dir('alice')];
-    const { stderr } = await runCli(['nodes', ...flags]);
+    const { stderr } = await runCli(['node', 'list', ...flags]);
     const [, suggested = ''] = /`covey ([^`]+)`/.exec(stderr) ?? [];
     expect((await runCli(suggested.split(' '))).stdout).toContain('app-of-peer');
   });
@@ -86,7 +86,10 @@ describe('saved clusters', () => {
     const served = await startFakePeer({ Apps: async () => ({ apps: [{ name: 'shop' }] }) });
     const peers = [addressOf(stopped), addressOf(served)];
     await saveCluster({ name: 'office', peers, keys: await aliceKeys() });
-    expect(await runCli(['apps'])).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('shop') });
+    expect(await runCli(['app', 'list'])).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining('shop'),
+    });
     // The unreachable peer moves to the end, because it may stay down for long.
     expect(await readFile(`${home}/.covey/clusters/office/peers`, 'utf8')).toBe(
       `${peers.toReversed().join('\n')}\n`,
@@ -146,7 +149,7 @@ describe('saved clusters', () => {
     await startSavedCluster('office');
     for (const args of [
       ['cluster', 'use', 'ofice'],
-      ['apps', '--cluster', 'ofice'],
+      ['app', 'list', '--cluster', 'ofice'],
     ]) {
       const { exitCode, stderr } = await runCli(args);
       expect({ exitCode, stderr }).toEqual({
@@ -157,7 +160,7 @@ describe('saved clusters', () => {
   });
 
   test('without a saved cluster or certificates, the error explains how to select a cluster', async () => {
-    const { exitCode, stderr } = await runCli(['apps']);
+    const { exitCode, stderr } = await runCli(['app', 'list']);
     expect(exitCode).toBe(66);
     expect(stderr).toMatch(/No cluster is selected, and .* contains no certificates\.\n.*covey cluster use/);
   });

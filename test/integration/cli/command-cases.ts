@@ -18,12 +18,12 @@ export const deployOutcome = {
 
 /** A test case for each command that calls a peer. */
 export const commandCases: Record<string, Case> = {
-  deploy: {
+  'app deploy': {
     args: [...shopRepoAndBranch, '--master', 'node1'],
     handlers: { Deploy: operation },
     lastLine: deployOutcome,
   },
-  adopt: {
+  'app adopt': {
     args: ['shop', '--yes'],
     handlers: {
       Apps: async () => ({ apps: [{ name: 'shop' }] }),
@@ -56,7 +56,7 @@ export const commandCases: Record<string, Case> = {
     handlers: { Settings: async () => ({ app: 'shop', variables: [{ name: 'KEY' }] }) },
     lastLine: { app: 'shop', variables: [{ name: 'KEY', file: '' }] },
   },
-  destroy: {
+  'app destroy': {
     args: [...shopRepoAndBranch, '--yes'],
     handlers: { Destroy: operation },
     lastLine: deployOutcome,
@@ -66,17 +66,17 @@ export const commandCases: Record<string, Case> = {
     handlers: { Apps: async () => ({ apps: [{ name: 'shop', master: 'node1' }] }), Deploy: operation },
     lastLine: deployOutcome,
   },
-  cordon: {
+  'node cordon': {
     args: ['n'],
     handlers: { Cordon: async (request) => request },
     lastLine: { node: 'n', cordon: 'cordoned' },
   },
-  uncordon: {
+  'node uncordon': {
     args: ['n'],
     handlers: { Cordon: async ({ node, cordon }) => ({ node, changed: cordon === 'none' }) },
     lastLine: { node: 'n', changed: true },
   },
-  drain: {
+  'node drain': {
     args: ['n', '--yes'],
     handlers: {
       Cordon: async () => ({}),
@@ -86,7 +86,7 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { node: 'n', moves: [], replicas: [], services: [], moved: [], failed: [] },
   },
-  drill: {
+  'debug drill': {
     args: ['shop', '--redeploy-only', '--plan'],
     handlers: {
       Apps: async () => ({ apps: [{ name: 'shop', master: 'n', urls: ['http://shop.lab'] }] }),
@@ -94,19 +94,23 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { app: 'shop', sites: ['http://shop.lab/'], rate: 50, all: { requests: 0 }, failures: [] },
   },
-  leave: { args: ['n'], handlers: { Leave: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
-  remove: { args: ['n'], handlers: { RemoveNode: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
-  failover: {
+  'node leave': { args: ['n'], handlers: { Leave: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
+  'node remove': {
+    args: ['n'],
+    handlers: { RemoveNode: async () => ({ node: 'n' }) },
+    lastLine: { node: 'n' },
+  },
+  'failover show': {
     args: ['shop'],
     handlers: { Failover: async () => ({ app: 'shop', settings: { automatic: true } }) },
     lastLine: { app: 'shop', settings: { automatic: true } },
   },
-  maintenance: {
+  'app maintenance': {
     args: ['on', 'shop'],
     handlers: { Maintenance: async () => ({}) },
     lastLine: { app: 'shop', maintenance: true },
   },
-  certificates: {
+  'domain certificates': {
     args: [],
     handlers: {
       SiteCertificates: async () => ({
@@ -115,22 +119,22 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { certificates: [{ app: 'shop', host: '*.example.com', state: 'pending', problem: '' }] },
   },
-  outdated: {
+  'app outdated': {
     args: [],
     handlers: { Outdated: async () => ({ images: [{ app: 'shop', image: 'node:24' }] }) },
     lastLine: { images: [{ app: 'shop', image: 'node:24', newest: '', outdated: false }], problems: [] },
   },
-  update: {
+  'app update': {
     args: ['shop'],
     handlers: { Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b' }] }), Deploy: operation },
     lastLine: deployOutcome,
   },
-  follow: {
+  'app follow on': {
     args: ['shop', '--webhook'],
     handlers: { Follow: async ({ app, webhook }) => ({ app, branch: 'main', secret: webhook ? 's' : '' }) },
     lastLine: { app: 'shop', branch: 'main', notBetween: '', url: '', secret: 's' },
   },
-  preview: {
+  'app preview': {
     args: ['shop', 'cart'],
     handlers: {
       Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b', master: 'n', slave: 'm' }] }),
@@ -144,52 +148,52 @@ export const commandCases: Record<string, Case> = {
     handlers: { Secrets: async () => ({ app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice' }] }) },
     lastLine: { app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice', services: [] }] },
   },
-  backup: { args: ['shop'], handlers: { Backup: operation }, lastLine: deployOutcome },
-  verify: { args: ['shop'], handlers: { ProveBackup: operation }, lastLine: deployOutcome },
-  backups: {
+  'backup create': { args: ['shop'], handlers: { Backup: operation }, lastLine: deployOutcome },
+  'backup verify': { args: ['shop'], handlers: { ProveBackup: operation }, lastLine: deployOutcome },
+  'backup list': {
     args: [],
     handlers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
     lastLine: { backups: [{ app: 'shop', id: 'a', at: 1, node: 'n', bytes: 0, volumes: [] }] },
   },
-  config: {
+  'cluster config': {
     args: ['set', 'acme.email', 'ops@example.com'],
     handlers: {
       SetConfig: async ({ set }) => ({ settings: [{ key: 'acme.email', value: set['acme.email'] }] }),
     },
     lastLine: { settings: [{ key: 'acme.email', value: 'ops@example.com' }], nodes: [] },
   },
-  dns: {
+  'cluster dns': {
     args: ['set', 'covey.test', '--name', 'a.covey.test', '--ttl', '5'],
     handlers: { SetDns: async ({ zone, addNames, ttl }) => ({ zones: [{ zone, names: addNames, ttl }] }) },
     lastLine: { zones: [{ zone: 'covey.test', names: ['a.covey.test'], ttl: 5 }] },
   },
-  'floating-ip': {
+  'cluster floating-ip': {
     args: ['set', '127.0.0.9', '--interface', 'eth1'],
     handlers: { SetFloatingIp: async ({ addresses, device }) => ({ addresses, device, holder: 'n' }) },
     lastLine: { addresses: ['127.0.0.9'], device: 'eth1', holder: 'n' },
   },
-  'backup-store': {
+  'backup store': {
     args: ['--every', '1d'],
     handlers: { SetBackupStore: async ({ every }) => ({ url: '/b', every }) },
     lastLine: { url: '/b', every: '1d' },
   },
-  apps: {
+  'app list': {
     args: [],
     handlers: { Apps: async () => ({ apps: [{ name: 'a' }] }) },
     lastLine: { apps: [{ name: 'a' }] },
   },
-  app: {
+  'app show': {
     args: ['shop'],
     handlers: { App: async () => ({ app: { name: 'shop' } }) },
     lastLine: { app: { name: 'shop' }, nodes: [], containers: [], volumes: [], releases: [], problems: [] },
   },
-  nodes: { args: [], handlers: { Nodes: async () => ({ nodes: [] }) }, lastLine: { nodes: [] } },
+  'node list': { args: [], handlers: { Nodes: async () => ({ nodes: [] }) }, lastLine: { nodes: [] } },
   status: {
     args: [],
     handlers: { Status: async () => ({}) },
     lastLine: { nodes: [], problems: [], notices: [], details: [], balanced: [] },
   },
-  watch: {
+  'cluster watch': {
     args: ['shop', '--kind', 'node'],
     handlers: {
       async *Watch() {
@@ -239,7 +243,11 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { exitCode: 0 },
   },
-  volumes: { args: [], handlers: { Volumes: async () => ({}) }, lastLine: { volumes: [], retention: [] } },
+  'volume list': {
+    args: [],
+    handlers: { Volumes: async () => ({}) },
+    lastLine: { volumes: [], retention: [] },
+  },
   cp: {
     args: [import.meta.filename, 'shop:web:/data'],
     handlers: {
@@ -249,7 +257,7 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { result: { app: 'shop', direction: 'upload', path: '/data/cases.ts', files: 1 } },
   },
-  files: {
+  'volume files': {
     args: ['shop', 'data'],
     handlers: {
       async *Files({ volume }) {
@@ -258,26 +266,30 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { entries: [{ name: 'data', kind: 'FOLDER', size: 0, modifiedAt: 0 }] },
   },
-  snapshots: {
+  'snapshot list': {
     args: ['shop'],
     handlers: { Snapshots: async () => ({}) },
     lastLine: { snapshots: [], problems: [] },
   },
-  snapshot: { args: ['shop'], handlers: { Snapshot: operation }, lastLine: deployOutcome },
-  restore: { args: ['shop', '--yes'], handlers: { Restore: operation }, lastLine: deployOutcome },
-  clone: {
+  'snapshot create': { args: ['shop'], handlers: { Snapshot: operation }, lastLine: deployOutcome },
+  'snapshot restore': { args: ['shop', '--yes'], handlers: { Restore: operation }, lastLine: deployOutcome },
+  'volume clone': {
     args: ['shop', '--volume', 'db', '--to', 'x'],
     handlers: { Clone: operation },
     lastLine: deployOutcome,
   },
-  migrate: { args: ['p', 'q', '--yes'], handlers: { Migrate: operation }, lastLine: deployOutcome },
-  releases: {
+  'app migrate': { args: ['p', 'q', '--yes'], handlers: { Migrate: operation }, lastLine: deployOutcome },
+  'app releases': {
     args: ['shop'],
     handlers: { Releases: async () => ({}) },
     lastLine: { releases: [], problem: '' },
   },
-  history: { args: [], handlers: { History: async () => ({}) }, lastLine: { operations: [], problems: [] } },
-  event: {
+  'app history': {
+    args: [],
+    handlers: { History: async () => ({}) },
+    lastLine: { operations: [], problems: [] },
+  },
+  'debug event': {
     args: ['destroy', '{"repo":"r"}'],
     handlers: {
       async *Event() {
@@ -286,9 +298,9 @@ export const commandCases: Record<string, Case> = {
     },
     lastLine: { id: 'e-1', name: 'destroy', state: 'fired', apps: [] },
   },
-  records: { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
+  'cluster records': { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
   rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: deployOutcome },
-  source: {
+  'app source': {
     args: ['shop', '--branch', 'next', '--yes'],
     handlers: { ChangeSource: operation },
     lastLine: deployOutcome,
@@ -296,23 +308,27 @@ export const commandCases: Record<string, Case> = {
   stop: { args: ['shop'], handlers: { Stop: operation }, lastLine: deployOutcome },
   start: { args: ['shop', 'web'], handlers: { Start: operation }, lastLine: deployOutcome },
   restart: { args: ['shop'], handlers: { Restart: operation }, lastLine: deployOutcome },
-  rename: { args: ['shop', 'store'], handlers: { Rename: operation }, lastLine: deployOutcome },
+  'app rename': { args: ['shop', 'store'], handlers: { Rename: operation }, lastLine: deployOutcome },
   'app link': { args: ['shop', 'shop', '5432'], handlers: { Link: operation }, lastLine: deployOutcome },
   'app unlink': { args: ['shop', 'shop'], handlers: { Link: operation }, lastLine: deployOutcome },
-  render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
-  doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
-  'test-notification': {
+  'debug render': {
+    args: [],
+    handlers: { Render: async () => ({ node: 'n' }) },
+    lastLine: { node: 'n', files: [] },
+  },
+  'node doctor': { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
+  'debug test-notification': {
     args: [],
     handlers: { TestNotification: async () => ({}) },
     lastLine: { results: [] },
   },
-  whoami: {
+  'user whoami': {
     args: [],
     handlers: { WhoAmI: async () => ({ name: 'alice', role: 'admin' }) },
     lastLine: { name: 'alice', role: 'admin', token: '', limits: null, apps: [] },
   },
   user: { args: ['list'], handlers: { Users: async () => ({}) }, lastLine: { users: [] } },
-  token: {
+  'user token': {
     args: ['add', 'ci'],
     handlers: { MakeToken: async () => ({ text: 'covey_x', token: { id: 'x' } }) },
     lastLine: { text: 'covey_x', token: { id: 'x', user: '', until: 0 } },

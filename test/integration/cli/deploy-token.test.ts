@@ -103,36 +103,37 @@ beforeAll(async () => {
   await succeed(['user', 'add', 'ci', '--role', 'operator']);
 });
 
-const createToken = async (app: string) => (await succeed(['token', 'add', 'ci', '--deploy', app])).stdout;
+const createToken = async (app: string) =>
+  (await succeed(['user', 'token', 'add', 'ci', '--deploy', app])).stdout;
 
 test('covey push and covey deploy work with the deploy token of their app, and with no other', async () => {
-  await succeed(['push', '--master', 'n1'], { cwd: await commit(blog, 1) });
+  await succeed(['app', 'push', '--master', 'n1'], { cwd: await commit(blog, 1) });
   await commit(wiki, 1);
-  await succeed(['deploy', wikiUrl, 'main', '--master', 'n1']);
+  await succeed(['app', 'deploy', wikiUrl, 'main', '--master', 'n1']);
   const [blogToken, wikiToken] = await Promise.all([createToken(blog), createToken(wiki)]);
   await commit(blog, 2);
   await commit(wiki, 2);
   const cwd = await freshCheckout(blog);
 
-  const pushed = await succeed(['push', '--name', blog, '--wait'], { cwd, token: blogToken });
+  const pushed = await succeed(['app', 'push', '--name', blog, '--wait'], { cwd, token: blogToken });
   expect(pushed.stdout).toContain('done, deploy');
   expect(await environmentOf(apps[1])).toContain('VERSION=2');
-  await succeed(['deploy', wikiUrl, 'main', '--wait'], { token: wikiToken });
+  await succeed(['app', 'deploy', wikiUrl, 'main', '--wait'], { token: wikiToken });
   expect(await environmentOf(apps[2])).toContain('VERSION=2');
 
-  const otherApp = await covey(['push', '--name', blog], { cwd, token: wikiToken });
+  const otherApp = await covey(['app', 'push', '--name', blog], { cwd, token: wikiToken });
   expect(otherApp.stderr).toContain('may not create or use another app');
-  const listed = await succeed(['apps', '--json'], { token: wikiToken });
+  const listed = await succeed(['app', 'list', '--json'], { token: wikiToken });
   expect(JSON.parse(listed.stdout).apps).toMatchObject([{ name: apps[2] }]);
 });
 
 test('a deploy token adds no access to the node, also not through a later deploy by an admin', async () => {
   const token = await createToken(blog);
   const cwd = await commit(blog, 3, ', cap_add: [SYS_TIME]');
-  const push = ['push', '--name', blog, '--wait'];
+  const push = ['app', 'push', '--name', blog, '--wait'];
   const refusal = /may not add access to the node.\n.*Service web sets `cap_add: SYS_TIME`/;
   expect((await covey(push, { cwd, token })).stderr).toMatch(refusal);
-  expect((await covey(['deploy', `covey:${blog}`, 'main'])).stderr).toMatch(refusal);
+  expect((await covey(['app', 'deploy', `covey:${blog}`, 'main'])).stderr).toMatch(refusal);
   expect(await environmentOf(apps[1])).toContain('VERSION=2');
 
   await succeed(push, { cwd });
@@ -141,9 +142,9 @@ test('a deploy token adds no access to the node, also not through a later deploy
   expect(await environmentOf(apps[1])).toContain('VERSION=4');
 
   await commit(blog, 5, ', cap_add: [SYS_NICE]');
-  const trusted = await succeed(['token', 'add', 'ci', '--deploy', blog, '--allow-host-access']);
+  const trusted = await succeed(['user', 'token', 'add', 'ci', '--deploy', blog, '--allow-host-access']);
   await succeed(push, { cwd, token: trusted.stdout });
-  expect((await succeed(['token', 'list'])).stdout).toContain('may add host access');
+  expect((await succeed(['user', 'token', 'list'])).stdout).toContain('may add host access');
 });
 
 test('a deploy token fetches only the submodules of the running release', async () => {
@@ -161,7 +162,7 @@ test('a deploy token fetches only the submodules of the running release', async 
     'library',
   );
   await commit(wiki, 3);
-  const deploy = ['deploy', wikiUrl, 'main', '--wait'];
+  const deploy = ['app', 'deploy', wikiUrl, 'main', '--wait'];
   expect((await covey(deploy, { token })).stderr).toMatch(/may not add access.*the submodule library/s);
   await succeed(deploy);
   await commit(wiki, 4);
@@ -173,7 +174,7 @@ test('covey up from a checkout without .env keeps the variables, and the token d
   const laptop = await commit(shop, 1, ', env_file: .env');
   await writeFile(join(laptop, '.env'), 'PASSWORD=made-up-value\n');
   await succeed(['up', '--yes'], { cwd: laptop });
-  const { stdout: token, stderr: notice } = await succeed(['token', 'add', 'ci', '--deploy', shop]);
+  const { stdout: token, stderr: notice } = await succeed(['user', 'token', 'add', 'ci', '--deploy', shop]);
   expect(notice).toContain(`Deployed code can still read, change and delete the data of ${shop}`);
   expect(notice).toContain('can become root on a node');
   await commit(shop, 2, ', env_file: .env');
@@ -198,14 +199,14 @@ test('covey up from a checkout without .env keeps the variables, and the token d
   await writeFile(join(job.cwd, 'compose.yaml'), compose);
   await writeFile(join(job.cwd, '.env'), '');
   expect((await covey(up, job)).stderr).toContain('may not delete variables (PASSWORD)');
-  expect((await covey(['destroy', shop, '--yes'], job)).stderr).toContain('may not destroy apps');
+  expect((await covey(['app', 'destroy', shop, '--yes'], job)).stderr).toContain('may not destroy apps');
   expect((await covey(['up', '--name', 'other', '--yes'], job)).stderr).toContain('use another app');
   expect(await environmentOf(shop)).toContain('PASSWORD=made-up-value');
 
-  await succeed(['destroy', shop, '--yes']);
+  await succeed(['app', 'destroy', shop, '--yes']);
   await succeed(['up', '--yes'], { cwd: laptop });
   expect((await covey(up, job)).stderr).toContain('which has been destroyed');
-  expect((await succeed(['token', 'list'])).stdout).toContain(`ci (deploys ${shop}, destroyed)`);
+  expect((await succeed(['user', 'token', 'list'])).stdout).toContain(`ci (deploys ${shop}, destroyed)`);
 });
 
 test.each([
@@ -223,7 +224,16 @@ test.each([
     },
   });
   cleanup.add(() => older.stop(0));
-  const result = await covey(['token', 'add', 'ci', '--deploy', 'shop', '--peer', `127.0.0.1:${older.port}`]);
+  const result = await covey([
+    'user',
+    'token',
+    'add',
+    'ci',
+    '--deploy',
+    'shop',
+    '--peer',
+    `127.0.0.1:${older.port}`,
+  ]);
   expect(result).toMatchObject({
     exitCode: 72,
     stdout: '',

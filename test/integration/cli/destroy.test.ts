@@ -15,7 +15,7 @@ async function destroy(...args: string[]) {
       yield { outcome: { app: cart.name } };
     },
   });
-  return { ...(await covey(['destroy', ...args, '--yes', ...peerArgs(served)])), destroyed };
+  return { ...(await covey(['app', 'destroy', ...args, '--yes', ...peerArgs(served)])), destroyed };
 }
 
 it.each([[[cart.name]], [[cart.repo, 'cart']]])('covey destroy %j removes that app', async (args) => {
@@ -37,6 +37,6 @@ it.each([
     },
     Follow: async () => ({}),
   });
-  const { stdout, exitCode } = await covey(['preview', shop.name, 'cart', ...peerArgs(served)]);
+  const { stdout, exitCode } = await covey(['app', 'preview', shop.name, 'cart', ...peerArgs(served)]);
   expect([exitCode, stdout.includes(`runs on n1, the master of shop,`)]).toEqual([0, warns]);
 });

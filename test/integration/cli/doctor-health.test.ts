@@ -30,7 +30,7 @@ describe('covey doctor', () => {
         return { findings };
       },
     });
-    const healthy = await covey(['doctor', ...peerArgs(served)]);
+    const healthy = await covey(['node', 'doctor', ...peerArgs(served)]);
     expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
     expect(healthy.stdout.split('\n')).toEqual([
       'NODE   CHECK  STATE  FOUND',
@@ -39,9 +39,9 @@ describe('covey doctor', () => {
       'All is well.',
     ]);
     findings.push(warningFinding);
-    expect(await covey(['doctor', 'node1', ...peerArgs(served)])).toMatchObject({ exitCode: 0 });
+    expect(await covey(['node', 'doctor', 'node1', ...peerArgs(served)])).toMatchObject({ exitCode: 0 });
     findings.push(errorFinding, errorFinding);
-    const unhealthy = await covey(['doctor', '--all', ...peerArgs(served)]);
+    const unhealthy = await covey(['node', 'doctor', '--all', ...peerArgs(served)]);
     expect(unhealthy.exitCode).toBe(1);
     expect(unhealthy.stdout.split('\n')).toEqual([
       'NODE   CHECK        STATE    FOUND',
@@ -52,7 +52,7 @@ describe('covey doctor', () => {
       '',
       '2 errors, 1 warning.',
     ]);
-    const json = await covey(['doctor', '--json', ...peerArgs(served)]);
+    const json = await covey(['node', 'doctor', '--json', ...peerArgs(served)]);
     expect(json.exitCode).toBe(1);
     const defaults = { app: '', reason: '', subject: '', osUpdates: null };
     expect(JSON.parse(json.stdout)).toEqual({ findings: findings.map((each) => ({ ...defaults, ...each })) });
@@ -68,7 +68,7 @@ describe('covey doctor', () => {
 describe('covey health', () => {
   test('checks every specified peer, and fails if one is not serving', async () => {
     const [one, two] = [await startFakePeer({}), await startFakePeer({})];
-    const both = ['health', ...peerArgs(one), ...peerArgs(two)];
+    const both = ['debug', 'health', ...peerArgs(one), ...peerArgs(two)];
     expect(await covey(both)).toMatchObject({
       exitCode: 0,
       stdout: `127.0.0.1:${one.port}  SERVING\n127.0.0.1:${two.port}  SERVING`,
@@ -83,7 +83,7 @@ describe('covey health', () => {
   test("uses the node's certificate if there is no operator certificate", async () => {
     const served = await startFakePeer({});
     expect(
-      await covey(['health', '--tls-dir', certificates.dir('node1'), ...peerArgs(served)]),
+      await covey(['debug', 'health', '--tls-dir', certificates.dir('node1'), ...peerArgs(served)]),
     ).toMatchObject({
       exitCode: 0,
     });

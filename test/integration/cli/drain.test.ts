@@ -53,7 +53,7 @@ async function startDrainPeer(fails: string[] = [], initialApps: App[] = all) {
       yield* deployProgress;
     },
   });
-  const args = ['drain', 'node1', ...peerArgs(served)];
+  const args = ['node', 'drain', 'node1', ...peerArgs(served)];
   return { requests, args, drain: (...extraArgs: string[]) => covey([...args, ...extraArgs]) };
 }
 
@@ -212,7 +212,7 @@ describe('covey drain', () => {
         await cancelled.promise;
       },
     });
-    const running = covey(['drain', 'node1', '--yes', ...peerArgs(served)]);
+    const running = covey(['node', 'drain', 'node1', '--yes', ...peerArgs(served)]);
     await started.promise;
     running.kill('SIGINT');
     expect(await cancelled.promise).toMatchObject({ code: 'cancelled' });

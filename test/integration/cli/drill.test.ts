@@ -15,7 +15,7 @@ afterEach(async () => {
 /** Starts a cluster, and returns a function that runs a drill of its app. */
 async function startDrillCluster(...clusterArgs: Parameters<typeof startCluster>) {
   cluster = await startCluster(...clusterArgs);
-  const args = ['drill', 'shop', ...peerArgs(cluster.served)];
+  const args = ['debug', 'drill', 'shop', ...peerArgs(cluster.served)];
   return { ...cluster, args, drill: (...extraArgs: string[]) => covey([...args, ...extraArgs]) };
 }
 
@@ -200,7 +200,7 @@ describe('covey drill', () => {
     ['--path', 'up', 'starts with "/"'],
     ['--timeout', '2d', 'at most one day.'],
   ])('rejects %s %s as a usage error', async (option, value, message) => {
-    const { stderr, exitCode } = await covey(['drill', 'shop', '--yes', option, value]);
+    const { stderr, exitCode } = await covey(['debug', 'drill', 'shop', '--yes', option, value]);
     expect(exitCode).toBe(64);
     expect(stderr).toContain(message);
   });

@@ -29,7 +29,7 @@ async function startEventPeer(...states: Partial<FiredEvent>[]) {
       for (const state of request.wait ? states : []) yield { ...fired, ...state };
     },
   });
-  return { requests, run: (...args: string[]) => covey(['event', ...args, ...peerArgs(served)]) };
+  return { requests, run: (...args: string[]) => covey(['debug', 'event', ...args, ...peerArgs(served)]) };
 }
 
 test('prints the ID of the fired event, as consul event does', async () => {
@@ -71,7 +71,7 @@ test('lists recent events with their results, and notes if the peer ignores even
     { id: 'e-2', state: 'queued', node: 'node1', since: since + 1_500 },
   ];
   const served = await startFakePeer({ Events: async () => ({ events, enabled: false }) });
-  const listed = await covey(['event', ...peerArgs(served)]);
+  const listed = await covey(['debug', 'event', ...peerArgs(served)]);
   expect(listed).toMatchObject({ exitCode: 0, stderr: '' });
   expect(listed.stdout.split('\n')).toEqual([
     'SINCE                 EVENT    APP                STATE            ID',
@@ -81,7 +81,7 @@ test('lists recent events with their results, and notes if the peer ignores even
     'The peer that responded does not act on events, because its `events` setting is false.',
   ]);
   const none = await startFakePeer({ Events: async ({ limit }) => ({ enabled: limit === 5 }) });
-  expect(await covey(['event', '--list', '--limit', '5', ...peerArgs(none)])).toMatchObject({
+  expect(await covey(['debug', 'event', '--list', '--limit', '5', ...peerArgs(none)])).toMatchObject({
     stdout: 'No recent events.',
   });
 });
@@ -92,7 +92,7 @@ test.each([
   [['destroy', payload, '--list'], 'error: `--list` cannot be used with an event name'],
   [['explode', payload], 'Allowed choices are deploy, destroy, migrate.'],
 ])('%j is a usage error', async (args, message) => {
-  const { exitCode, stdout, stderr } = await covey(['event', ...args]);
+  const { exitCode, stdout, stderr } = await covey(['debug', 'event', ...args]);
   expect({ exitCode, stdout }).toEqual({ exitCode: 64, stdout: '' });
   expect(stderr).toContain(message);
 });
@@ -100,7 +100,7 @@ test.each([
 test('rejects an invalid payload with the reason, and fires nothing', async () => {
   const events = { enabled: true, fire: () => expect.unreachable(), list: async () => [], async *watch() {} };
   const served = await startFakePeer({ Event: eventHandler({ node: 'node1', logger, events }) });
-  expect(await covey(['event', 'destroy', '{"repo": "x"}', ...peerArgs(served)])).toMatchObject({
+  expect(await covey(['debug', 'event', 'destroy', '{"repo": "x"}', ...peerArgs(served)])).toMatchObject({
     exitCode: 65,
     stdout: '',
     stderr:

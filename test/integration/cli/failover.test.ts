@@ -39,7 +39,7 @@ async function run(line: string, names: string[], slave = 'n2') {
       yield { outcome: { app: repo } };
     },
   });
-  return { ...(await covey(['failover', ...line.split(' '), ...peerArgs(peer)])), calls };
+  return { ...(await covey(['failover', 'show', ...line.split(' '), ...peerArgs(peer)])), calls };
 }
 
 test.each([

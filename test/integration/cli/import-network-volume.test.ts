@@ -14,7 +14,7 @@ test('a rehearsal gets an empty volume in place of storage that Docker mounts on
   onTestFinished(() => host.remove());
   const volumes = join(host.root, 'volumes');
   const cluster: FakeImportCluster = { volumes, requests: [], moreMounts: { media: 'web:/media' } };
-  const args = ['import', `bench:${host.directory}`, '--rehearse', '--yes'];
+  const args = ['app', 'import', `bench:${host.directory}`, '--rehearse', '--yes'];
   const served = await serveImportCluster(cluster);
   const { stdout, stderr } = await execa(process.execPath, [cliPath, ...args, ...peerArgs(served)], {
     env: { ...host.laptopEnv, COVEY_TLS_DIR: certificates.dir('alice') },

@@ -24,7 +24,7 @@ afterAll(() => host.remove());
 /** An import runs dozens of programs, so it gets more time than other commands. */
 async function startImport(args: string[], directory = host.directory) {
   const served = await serveImportCluster(cluster);
-  const argv = [cliPath, 'import', `bench:${directory}`, '--yes', ...args, ...peerArgs(served)];
+  const argv = [cliPath, 'app', 'import', `bench:${directory}`, '--yes', ...args, ...peerArgs(served)];
   const env = { ...host.laptopEnv, COVEY_TLS_DIR: certificates.dir('alice') };
   return {
     running: execa(process.execPath, argv, { env, extendEnv: false, reject: false, stdin: 'ignore' }),

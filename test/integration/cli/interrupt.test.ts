@@ -50,7 +50,7 @@ test('Ctrl-C identifies a restore without a request ID by the lock that it holds
     App: async () => ({ lock: { operation: 'restore', requestId: 'own' } }),
     History: async () => ({ operations }),
   });
-  const running = covey(['restore', app, '--yes', ...peerArgs(served)]);
+  const running = covey(['snapshot', 'restore', app, '--yes', ...peerArgs(served)]);
   for await (const line of running) if (line.startsWith('Plan:')) running.kill('SIGINT');
   const { exitCode, stderr } = await running.catch((error) => error);
   expect({ exitCode, end: stderr.split('\n')[1] }).toEqual({

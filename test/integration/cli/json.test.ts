@@ -1,7 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
-import { translateLine } from '../../../src/cli/old-spellings.ts';
 import { commandPath, loadProgram } from '../../../src/cli/program.ts';
 import { programCommit } from '../../../src/lib/commit.ts';
 import { version } from '../../../src/lib/version.ts';
@@ -16,13 +15,13 @@ const page = await cliPage();
  */
 const testedSeparately = [
   'port-forward',
-  'push',
+  'app push',
   'up',
-  'import',
-  'health',
+  'app import',
+  'debug health',
   'check',
   'catalog',
-  'ca',
+  'cluster ca',
   'cluster',
   'login',
   'logout',
@@ -38,13 +37,10 @@ const testedSeparately = [
   'debug report',
 ];
 
-const currentLine = (name: string, args: readonly string[] = []): string =>
-  translateLine([name, ...args]).line.join(' ');
-
 test('every command has a JSON test', async () => {
   const tested = [
-    ...Object.entries(commandCases).map(([name, { args }]) => currentLine(name, args)),
-    ...testedSeparately.map((name) => currentLine(name)),
+    ...Object.entries(commandCases).map(([name, { args }]) => [name, ...args].join(' ')),
+    ...testedSeparately,
   ];
   // The subcommands of the other nouns print their replies in one way, so one case covers a noun.
   const nouns = ['app', 'volume', 'snapshot', 'backup', 'node', 'debug'];
@@ -75,8 +71,8 @@ describe.each(Object.entries(commandCases))('%s --json', (command, { args, handl
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(lines(stdout).at(-1)).toMatchObject(lastLine);
     expect(lines(stdout)).toHaveLength(lastLine === deployOutcome ? deployProgress.length : 1);
-    if (['drain', 'drill', 'maintenance'].includes(command))
-      expectDescribed(currentLine(command), lines(stdout)[0]);
+    if (['node drain', 'debug drill', 'app maintenance'].includes(command))
+      expectDescribed(command, lines(stdout)[0]);
   });
 });
 
@@ -86,6 +82,7 @@ test('health --json prints all peers in one document, and fails if one is unreac
   const [one, stopped] = [await startFakePeer({}), await startFakePeer({})];
   await stopped.stop(0);
   const { stdout, stderr, exitCode } = await covey([
+    'debug',
     'health',
     '--json',
     ...peerArgs(stopped),
@@ -106,15 +103,25 @@ test('health --json prints all peers in one document, and fails if one is unreac
 
 test('ca --json prints the files that it wrote, or a conflict error', async () => {
   const dir = certificates.dir('json');
-  const init = ['ca', 'init', '--dir', dir, '--json'];
+  const init = ['cluster', 'ca', 'init', '--dir', dir, '--json'];
   const created = await covey(init);
   expect(lines(created.stdout)).toEqual([{ cert: `${dir}/ca.pem`, key: `${dir}/ca.key` }]);
   expectDescribed('cluster ca', lines(created.stdout)[0]);
-  const issued = await covey(['ca', 'issue', 'node9', '--dir', dir, '--out', `${dir}/n9`, '--json']);
+  const issued = await covey([
+    'cluster',
+    'ca',
+    'issue',
+    'node9',
+    '--dir',
+    dir,
+    '--out',
+    `${dir}/n9`,
+    '--json',
+  ]);
   expect(lines(issued.stdout)).toEqual([{ cert: `${dir}/n9/node.pem`, key: `${dir}/n9/node.key` }]);
   const like = `${dir}/node1.env`;
   await writeFile(like, 'ADDRESS=10.0.0.1\n');
-  const bundle = ['ca', 'bundle', 'node9', '--address', '10.0.0.9', '--like', like, '--dir', dir];
+  const bundle = ['cluster', 'ca', 'bundle', 'node9', '--address', '10.0.0.9', '--like', like, '--dir', dir];
   const bundled = await covey([...bundle, '--out', `${dir}/node9.join`, '--json']);
   expect(lines(bundled.stdout)).toEqual([{ bundle: `${dir}/node9.join` }]);
   expect(page).toContain('`cluster ca bundle`: `{bundle}`');
@@ -133,10 +140,13 @@ test('ca root prints the root certificate from a peer', async () => {
     since: '2026-03-01T10:00:00.000Z',
   };
   const served = await startFakePeer({ RootCertificate: async () => root });
-  const { stdout, exitCode } = await covey(['ca', 'root', '--json', ...peerArgs(served)]);
+  const { stdout, exitCode } = await covey(['cluster', 'ca', 'root', '--json', ...peerArgs(served)]);
   expect([lines(stdout), exitCode]).toEqual([[root], 0]);
-  expect(await covey(['ca', 'root', ...peerArgs(served)])).toMatchObject({ stdout: 'PEM', exitCode: 0 });
-  const refused = await covey(['ca', 'root', ...peerArgs(await startFakePeer({}))]);
+  expect(await covey(['cluster', 'ca', 'root', ...peerArgs(served)])).toMatchObject({
+    stdout: 'PEM',
+    exitCode: 0,
+  });
+  const refused = await covey(['cluster', 'ca', 'root', ...peerArgs(await startFakePeer({}))]);
   expect(refused).toMatchObject({ stdout: '', exitCode: 72 });
 });
 

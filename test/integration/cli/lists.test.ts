@@ -16,12 +16,12 @@ describe('list commands', () => {
       { name: 'blog', master: 'node2', error: 'not JSON' },
     ];
     const served = await startFakePeer({ Apps: async () => ({ apps }) });
-    expect((await covey(['apps', ...peerArgs(served)])).stdout.split('\n')).toEqual([
+    expect((await covey(['app', 'list', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'APP   MASTER  SLAVE  STATE            DEPLOYED    URLS',
       'shop  node1   node2  live             2026-01-01  https://a https://b',
       'blog  node2   -      error: not JSON',
     ]);
-    const json = JSON.parse((await covey(['apps', '--json', ...peerArgs(served)])).stdout);
+    const json = JSON.parse((await covey(['app', 'list', '--json', ...peerArgs(served)])).stdout);
     expect(json).toMatchObject({ apps });
   });
 
@@ -33,7 +33,7 @@ describe('list commands', () => {
       { name: 'wiki', ...common, slave: '' },
     ];
     const served = await startFakePeer({ Apps: async () => ({ apps }) });
-    expect((await covey(['apps', ...peerArgs(served)])).stdout.split('\n').slice(1)).toEqual([
+    expect((await covey(['app', 'list', ...peerArgs(served)])).stdout.split('\n').slice(1)).toEqual([
       'blog  node1   node2 (no data)       live',
       'shop  node1   node2 (not all data)  live',
       'wiki  node1   -                     live',
@@ -48,12 +48,12 @@ describe('list commands', () => {
       { name: 'blog', master: 'node2', slave: 'node1' },
     ];
     const served = await startFakePeer({ Apps: async () => ({ apps }) });
-    expect((await covey(['apps', ...peerArgs(served)])).stdout.split('\n')).toEqual([
+    expect((await covey(['app', 'list', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'APP   MASTER  SLAVE  NODES                                     STATE  DEPLOYED  URLS',
       'shop  node1   -      node1, node2 (down), node3 (unreachable)  live',
       'blog  node2   node1  -                                         live',
     ]);
-    const json = JSON.parse((await covey(['apps', '--json', ...peerArgs(served)])).stdout);
+    const json = JSON.parse((await covey(['app', 'list', '--json', ...peerArgs(served)])).stdout);
     expect(json.apps[0].balanced).toMatchObject(balanced);
   });
 
@@ -81,7 +81,7 @@ describe('list commands', () => {
       { name: 'node2', address: '10.0.0.2', state: 'failed', version: '1.2.3', silent: true },
     ];
     const served = await startFakePeer({ Nodes: async () => ({ nodes }) });
-    expect((await covey(['nodes', ...peerArgs(served)])).stdout.split('\n')).toEqual([
+    expect((await covey(['node', 'list', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'NODE   ADDRESS   STATE   VERSION      MASTER OF  SLAVE OF  SERVICES OF  LOAD       MEMORY FREE     DISK FREE',
       'node1  10.0.0.1  alive   1.2.3        2          1         3            0.50 of 2  3 GiB of 4 GiB  12.3 GiB of 50 GiB',
       'node2  10.0.0.2  failed  unreachable  0          0         0            -          -               -',
@@ -100,16 +100,16 @@ describe('list commands', () => {
         };
       },
     });
-    const all = await covey(['history', ...peerArgs(served)]);
+    const all = await covey(['app', 'history', ...peerArgs(served)]);
     expect(all).toMatchObject({ exitCode: 1, stderr: '' });
     expect(all.stdout).toContain('warning: The history in x cannot be read.');
-    const one = await covey(['history', 'shop', '--limit', '5', ...peerArgs(served)]);
+    const one = await covey(['app', 'history', 'shop', '--limit', '5', ...peerArgs(served)]);
     expect(one).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1970-01-01T00:00:00Z  shop') });
     expect(requests).toEqual([
       { app: '', limit: 0, withAudit: false },
       { app: 'shop', limit: 5, withAudit: false },
     ]);
-    expect(await covey(['history', '--limit', '0', ...peerArgs(served)])).toMatchObject({
+    expect(await covey(['app', 'history', '--limit', '0', ...peerArgs(served)])).toMatchObject({
       exitCode: 64,
       stderr: expect.stringContaining('Expected a positive integer.'),
     });
@@ -136,21 +136,21 @@ describe('list commands', () => {
         };
       },
     });
-    const text = await covey(['volumes', ...peerArgs(served)]);
+    const text = await covey(['volume', 'list', ...peerArgs(served)]);
     expect(text).toMatchObject({ exitCode: 0, stderr: '' });
     expect(text.stdout.split('\n')).toEqual([
       'VOLUME   APP   MASTER  SLAVE  LAST SNAPSHOT         LAST REPLICATED       LAG   EVERY',
       'shop_db  shop  node1   node2  2026-01-02T03:04:05Z  2026-01-02T03:04:05Z  35 s  1 h',
     ]);
-    const { stdout } = await covey(['volumes', 'shop', '--json', ...peerArgs(served)]);
+    const { stdout } = await covey(['volume', 'list', 'shop', '--json', ...peerArgs(served)]);
     expect(JSON.parse(stdout)).toMatchObject({ volumes: [{ ...row, lastSnapshotAt: moment, diverged: [] }] });
-    const dry = await covey(['volumes', 'shop', '--retention', ...peerArgs(served)]);
+    const dry = await covey(['volume', 'list', 'shop', '--retention', ...peerArgs(served)]);
     expect(dry.stdout.split('\n')).toEqual([
       'VOLUME   NODE   RETENTION  SNAPSHOTS  TO REMOVE',
       'shop_db  node1  1h:1d      3          1',
       'node1 would remove a@b',
     ]);
-    const json = await covey(['volumes', '--retention', '--json', ...peerArgs(served)]);
+    const json = await covey(['volume', 'list', '--retention', '--json', ...peerArgs(served)]);
     expect(JSON.parse(json.stdout)).toMatchObject({ retention: [{ ...purge, held: '' }] });
     expect(requests).toEqual(['', 'shop', 'shop', '']);
   });
@@ -227,7 +227,7 @@ describe('covey render', () => {
       },
     });
     const options = ['--app', 'shop', '--node', 'node1'];
-    const { stdout, exitCode } = await covey(['render', ...options, ...peerArgs(served)]);
+    const { stdout, exitCode } = await covey(['debug', 'render', ...options, ...peerArgs(served)]);
     expect(exitCode).toBe(0);
     expect(stdout).toBe(`rejected on node1: shop (caddy): Caddyfile:3: no such directive
 
@@ -237,7 +237,7 @@ global
 
 == Caddyfile
 # app shop`);
-    const json = JSON.parse((await covey(['render', '--json', ...peerArgs(served)])).stdout);
+    const json = JSON.parse((await covey(['debug', 'render', '--json', ...peerArgs(served)])).stdout);
     expect(json).toMatchObject({ node: 'node1', files, refused, differs: false });
     expect(requests).toEqual([
       { app: 'shop', node: 'node1', diff: false },
@@ -248,10 +248,13 @@ global
   test('--diff prints nothing if there are no differences, and otherwise exits with 1', async () => {
     const reply = { node: 'node1', differs: false, files: [] as typeof files };
     const served = await startFakePeer({ Render: async () => reply });
-    expect(await covey(['render', '--diff', ...peerArgs(served)])).toMatchObject({ exitCode: 0, stdout: '' });
+    expect(await covey(['debug', 'render', '--diff', ...peerArgs(served)])).toMatchObject({
+      exitCode: 0,
+      stdout: '',
+    });
     reply.differs = true;
     reply.files = [{ name: 'Caddyfile', text: '--- live/Caddyfile\n' }];
-    expect(await covey(['render', '--diff', ...peerArgs(served)])).toMatchObject({
+    expect(await covey(['debug', 'render', '--diff', ...peerArgs(served)])).toMatchObject({
       exitCode: 1,
       stdout: '--- live/Caddyfile',
     });

@@ -35,6 +35,7 @@ async function onTerminal(
   const covey = [
     process.execPath,
     cliPath,
+    'app',
     'deploy',
     ...shopRepoAndBranch,
     '--master',

@@ -60,8 +60,8 @@ describe('covey login', () => {
       exitCode: 0,
       stdout: 'Logged in to the cluster office as bob (viewer). It is now the default cluster.',
     });
-    expect((await runCli(['apps'])).stdout).toContain('app-of-bob');
-    expect((await runCli(['health'])).stdout).toBe(`${peer}  SERVING`);
+    expect((await runCli(['app', 'list'])).stdout).toContain('app-of-bob');
+    expect((await runCli(['debug', 'health'])).stdout).toBe(`${peer}  SERVING`);
     const directory = `${home}/.covey/clusters/office`;
     expect((await readdir(directory)).toSorted()).toEqual(['ca.pem', 'peers', 'token']);
     expect((await stat(`${directory}/token`)).mode & 0o777).toBe(0o600);
@@ -74,7 +74,7 @@ describe('covey login', () => {
     const keys = { ca: node.ca, cert: '', key: '', token };
     await saveCluster({ name: 'office', peers: [peer], keys });
     people.revoke('bob');
-    expect(await runCli(['apps'])).toMatchObject({
+    expect(await runCli(['app', 'list'])).toMatchObject({
       exitCode: 77,
       stderr: expect.stringContaining('nor a valid token'),
     });
@@ -132,7 +132,7 @@ describe('covey login', () => {
       user: 'bob',
       role: 'viewer',
     });
-    expect((await runCli(['apps'])).stdout).toContain('app-of-bob');
+    expect((await runCli(['app', 'list'])).stdout).toContain('app-of-bob');
     const loggedOut = await runCli(['logout', '127.0.0.1', '--json']);
     expect(JSON.parse(loggedOut.stdout)).toEqual({ cluster: '127.0.0.1' });
   });
@@ -189,9 +189,9 @@ describe('covey login', () => {
     });
     expect(await readFile(`${home}/.covey/clusters/office/operator.key`, 'utf8')).toContain('PRIVATE KEY');
     // The owner of a certificate can set a token to see what another user would see.
-    expect((await runCli(['apps'])).stdout).toContain('app-of-eve');
-    expect((await runCli(['apps'], { COVEY_TOKEN: token })).stdout).toContain('app-of-bob');
-    const named = await runCli(['apps', '--cluster', 'office'], { COVEY_TOKEN: token });
+    expect((await runCli(['app', 'list'])).stdout).toContain('app-of-eve');
+    expect((await runCli(['app', 'list'], { COVEY_TOKEN: token })).stdout).toContain('app-of-bob');
+    const named = await runCli(['app', 'list', '--cluster', 'office'], { COVEY_TOKEN: token });
     expect(named.stdout).toContain('app-of-eve');
   });
 });
@@ -199,10 +199,12 @@ describe('covey login', () => {
 describe('COVEY_TOKEN without a login', () => {
   test('authenticates if a peer address is given', async () => {
     const peer = await startPeer();
-    const found = await runCli(['apps', '--peer', peer], { COVEY_TOKEN: token });
+    const found = await runCli(['app', 'list', '--peer', peer], { COVEY_TOKEN: token });
     expect(found).toMatchObject({ stderr: '', exitCode: 0, stdout: expect.stringContaining('app-of-bob') });
     const ca = `${certificates.dir('node5')}/ca.pem`;
-    expect((await runCli(['apps', '--peer', peer, '--ca', ca], { COVEY_TOKEN: token })).exitCode).toBe(0);
+    expect((await runCli(['app', 'list', '--peer', peer, '--ca', ca], { COVEY_TOKEN: token })).exitCode).toBe(
+      0,
+    );
   });
 
   test('fails if --ca is missing or belongs to another cluster', async () => {
@@ -211,14 +213,14 @@ describe('COVEY_TOKEN without a login', () => {
     const peer = await startPeer();
     const env = { COVEY_TOKEN: token };
     const wrong = await runCli(
-      ['apps', '--peer', peer, '--ca', `${otherCertificates.dir('ca')}/ca.pem`],
+      ['app', 'list', '--peer', peer, '--ca', `${otherCertificates.dir('ca')}/ca.pem`],
       env,
     );
     expect(wrong).toMatchObject({
       exitCode: 65,
       stderr: expect.stringContaining('The token and the CA certificate belong to different clusters.'),
     });
-    const none = await runCli(['apps', '--peer', peer, '--ca', '/nowhere'], env);
+    const none = await runCli(['app', 'list', '--peer', peer, '--ca', '/nowhere'], env);
     expect(none).toMatchObject({
       exitCode: 66,
       stderr: expect.stringContaining('The CA certificate /nowhere does not exist.'),

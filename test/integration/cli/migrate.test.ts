@@ -30,7 +30,7 @@ describe('covey migrate', () => {
   test('sends all options, and prints the safety snapshot', async () => {
     const { served, requests } = await startMigratePeer();
     const options = ['--no-update', '--wait', '--yes', '--request-id', 'r1'];
-    const { stdout, exitCode } = await covey(['migrate', 'p', 'q', ...options, ...peerArgs(served)]);
+    const { stdout, exitCode } = await covey(['app', 'migrate', 'p', 'q', ...options, ...peerArgs(served)]);
     expect([exitCode, stdout.split('\n').at(-1)]).toEqual([0, 'saved snapshot q_db@x@+before-migrate']);
     expect(requests).toEqual([{ ...baseRequest, noUpdate: true, wait: true, requestId: 'r1' }]);
   });
@@ -38,7 +38,7 @@ describe('covey migrate', () => {
   test('accepts REPO#BRANCH for both apps, and prints the plan with --plan', async () => {
     const { served, requests } = await startMigratePeer();
     const apps = ['https://h/shop.git#p', 'https://h/shop.git#feature/q#1'];
-    const { stdout } = await covey(['migrate', ...apps, '--plan', ...peerArgs(served)]);
+    const { stdout } = await covey(['app', 'migrate', ...apps, '--plan', ...peerArgs(served)]);
     expect(stdout).toContain('warning: q_db gets what p_db holds.');
     const refOf = (branch: string) => ({ name: '', repo: 'https://h/shop.git', branch });
     const source = refOf('p');
@@ -48,7 +48,7 @@ describe('covey migrate', () => {
 
   test('fails without a terminal unless --yes is passed', async () => {
     const { served, requests } = await startMigratePeer();
-    expect(await covey(['migrate', 'p', 'q', ...peerArgs(served)])).toMatchObject({
+    expect(await covey(['app', 'migrate', 'p', 'q', ...peerArgs(served)])).toMatchObject({
       exitCode: 65,
       stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
@@ -76,7 +76,7 @@ test('if copying the data fails, a preview still follows its branch and the hint
       throw new CoveyError('locked', 'shop is being deployed');
     },
   });
-  const { exitCode, stderr } = await covey(['preview', 'shop', 'cart', ...peerArgs(served)]);
+  const { exitCode, stderr } = await covey(['app', 'preview', 'shop', 'cart', ...peerArgs(served)]);
   expect(calls).toEqual(['Deploy', 'Follow shop_cart.11111', 'Migrate']);
   expect(stderr).toContain(
     'Preview shop_cart.11111 is running, but copying the data of shop failed: shop is being deployed',

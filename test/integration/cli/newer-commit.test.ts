@@ -110,7 +110,7 @@ describe('covey move', () => {
     ['--json', [...MOVE, '--json'], '', false],
     ['--same-commit', [...MOVE, '--same-commit'], '', true],
     ['an uploaded app', MOVE, 'upload', false],
-    ['a change of only the replica', ['move', 'shop', '--to', 'node1', '--no-slave'], '', true],
+    ['a change of only the replica', ['move', 'shop', '--to', 'node1', '--no-replica'], '', true],
   ])('does not check with %s', async (_, args, source, sameCommit) => {
     const { planned, moved, answer } = await startPeer({ shop: NEWER }, { shop: { source } });
     await answer('', ...args);

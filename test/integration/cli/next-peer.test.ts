@@ -33,15 +33,15 @@ test('if the local peer is down, the CLI uses the next cached peer and verifies 
     { name: 'node1', address: '127.0.0.2' },
     { name: 'node2', address: '127.0.0.3' },
   ]);
-  expect(await covey(['apps'], { COVEY_STATE: state })).toMatchObject({
+  expect(await covey(['app', 'list'], { COVEY_STATE: state })).toMatchObject({
     exitCode: 0,
     stderr: 'covey: The peer on this node is unreachable. Using node2 instead.',
   });
-  const named = await covey(['apps', '--peer', '127.0.0.2:7700'], { COVEY_STATE: state });
+  const named = await covey(['app', 'list', '--peer', '127.0.0.2:7700'], { COVEY_STATE: state });
   expect(named).toMatchObject({ exitCode: 69, stderr: expect.not.stringContaining('127.0.0.3') });
   // A different node at the cached address is rejected.
   await writeCache([{ name: 'node9', address: '127.0.0.3' }]);
-  expect((await covey(['apps'], { COVEY_STATE: state })).stderr).toContain('not "node9"');
+  expect((await covey(['app', 'list'], { COVEY_STATE: state })).stderr).toContain('not "node9"');
 });
 
 test('the CLI exits promptly after it falls back from a machine that does not respond', async () => {
@@ -49,7 +49,7 @@ test('the CLI exits promptly after it falls back from a machine that does not re
   const served = await startServer(tls, { Cluster: { Apps: async () => ({ apps: [] }) } });
   cleanup.add(() => served.stop(0));
   const off = `127.0.0.1:${await unresponsivePort(cleanup)}`;
-  const result = await covey(['apps', '--peer', off, '--peer', `127.0.0.1:${served.port}`]);
+  const result = await covey(['app', 'list', '--peer', off, '--peer', `127.0.0.1:${served.port}`]);
   expect(result).toMatchObject({ exitCode: 0, stdout: 'No apps.', timedOut: false });
 });
 

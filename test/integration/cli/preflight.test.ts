@@ -9,7 +9,7 @@ const ALL_PORTS = '1080/tcp, 1443/tcp, 7700/tcp, 8300/tcp, 8301/tcp, 8301/udp';
 
 /** Returns the output of a dry run, and its findings about the network. Others depend on this machine. */
 async function dryRun(targets = TARGETS) {
-  const { all } = await covey(['cluster', 'init', ...targets, '--identity', 'key', '--dry-run']);
+  const { all } = await covey(['cluster', 'init', ...targets, '--identity', 'key', '--plan']);
   expect(all).toContain('node: would');
   return { all, findings: all.match(/(problem|warning): .*(reach|pull limit|test all).*/g) ?? [] };
 }
@@ -109,7 +109,7 @@ describe("Docker Hub's pull limit", () => {
 
 describe('`--identity`', () => {
   it('is suggested if the key is rejected, and must be a file', async () => {
-    const init = ['cluster', 'init', 'root@node1', '--dry-run'];
+    const init = ['cluster', 'init', 'root@node1', '--plan'];
     expect((await covey(init)).all).toMatch(/Permission denied.*--identity KEY/s);
     expect(await covey([...init, '-i', 'missing.pem'])).toMatchObject({ exitCode: 65 });
   });

@@ -53,7 +53,7 @@ async function startPushPeer({ there = {}, maxBytes = 1e9 }: { there?: PushThere
     },
   });
   const push = (cwd: string, ...args: string[]) =>
-    execa(process.execPath, [cliPath, 'push', ...args, ...peerArgs(served)], {
+    execa(process.execPath, [cliPath, 'app', 'push', ...args, ...peerArgs(served)], {
       cwd,
       env: { PATH: '/usr/bin:/bin', HOME: directory, COVEY_TLS_DIR: certificates.dir('alice') },
       extendEnv: false,
@@ -160,7 +160,7 @@ it('requires --name if no name can be derived from the directory', async () => {
   const { push, requests } = await startPushPeer();
   await commit();
   const odd = join(directory, '___');
-  await runCommand('git', ['clone', '-q', directory, odd]);
+  await runCommand('git', ['volume', 'clone', '-q', directory, odd]);
   const { stderr } = await push(odd);
   expect(stderr).toBe(
     `covey: Cannot derive an app name from the directory ${odd}.\nSpecify a name with \`--name NAME\`.`,

@@ -24,7 +24,10 @@ async function startRecordsPeer(records = conflicts) {
       return { records: records.filter(({ app = '' }) => apps.includes(app)) };
     },
   });
-  return { requests, run: (...args: string[]) => covey(['records', ...args, ...peerArgs(served)]) };
+  return {
+    requests,
+    run: (...args: string[]) => covey(['cluster', 'records', ...args, ...peerArgs(served)]),
+  };
 }
 
 test('lists the conflicts, and exits with 1 only if there are any', async () => {

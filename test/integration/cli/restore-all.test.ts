@@ -54,7 +54,7 @@ async function startCluster(links: Record<string, string> = {}) {
 
 test('restores all missing apps, even if one of them fails', async () => {
   const { peer, requests } = await startCluster();
-  const { exitCode, stdout } = await covey(['restore', '--all', '--from-backup', '--yes', ...peer]);
+  const { exitCode, stdout } = await covey(['backup', 'restore', '--all', '--yes', ...peer]);
   expect([exitCode, requests]).toEqual([
     1,
     [
@@ -79,7 +79,7 @@ test.each([
 
 test('--plan lists the apps and restores nothing', async () => {
   const { peer, requests } = await startCluster();
-  const args = ['restore', '--all', '--from-backup', '--plan', '--master', 'n2', '--json'];
+  const args = ['backup', 'restore', '--all', '--plan', '--master', 'n2', '--json'];
   const { exitCode, stdout } = await covey([...args, ...peer]);
   expect([exitCode, requests]).toEqual([0, []]);
   const { coming } = JSON.parse(stdout) as { coming: { app: string; node: string }[] };
@@ -88,7 +88,7 @@ test('--plan lists the apps and restores nothing', async () => {
 
 test("--at selects the backup, and the plan shows that backup's time", async () => {
   const { peer, requests } = await startCluster();
-  const args = ['restore', '--all', '--from-backup', '--at', '2026-02-01', '--yes'];
+  const args = ['backup', 'restore', '--all', '--at', '2026-02-01', '--yes'];
   const { stdout } = await covey([...args, ...peer]);
   expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nshop +2026-01-31T09:00:00Z +1 GiB +n2\n/);
   expect(requests).toEqual([{ app: 'shop', master: 'n2', fromBackup: true, at: '2026-02-01' }]);
@@ -105,7 +105,7 @@ test('--consul restores the planned backup, and replaces differing entries only 
     },
   });
   const restore = (...args: string[]) =>
-    covey(['restore', '--consul', '--from-backup', '--yes', ...args, ...peerArgs(served)]);
+    covey(['backup', 'restore', '--consul', '--yes', ...args, ...peerArgs(served)]);
   const { stdout } = await restore();
   expect(stdout).toMatch(/user +anna +stays +viewer\nuser +bob +will be restored +viewer\n/);
   expect(stdout).toContain('are not changed. Pass `--overwrite` to replace them.');
@@ -121,14 +121,11 @@ test('--consul restores the planned backup, and replaces differing entries only 
 
 test.each([
   [['backup', 'restore', 'shop', '--all'], 'specify exactly one of an app, `--all` and `--consul`'],
-  [['restore', 'shop', '--all', '--from-backup'], 'specify exactly one of'],
+  [['backup', 'restore', 'shop', '--all'], 'specify exactly one of'],
   [['restore', '--consul'], 'require `covey backup restore`'],
   [['restore', 'shop', '--overwrite'], '`--overwrite` requires `--consul`'],
   [['restore', '--all'], 'require `covey backup restore`'],
-  [
-    ['restore', '--all', '--from-backup', '--to', 'x'],
-    'cannot be used with `--volume`, `--snapshot` or `--to`',
-  ],
+  [['backup', 'restore', '--all', '--to', 'x'], 'cannot be used with `--volume`, `--snapshot` or `--to`'],
 ])('%j is a usage error', async (args, text) => {
   const { exitCode, stderr } = await covey([...args, '--yes', '--peer', '127.0.0.1:9']);
   expect([exitCode, stderr]).toEqual([64, expect.stringContaining(text)]);

@@ -128,13 +128,13 @@ test('releases prints a table or JSON, and exits with 1 if the master is unreach
   const release = { deployId: 'first', commit: '0123456789abcdef', master: 'node1', hasImages: true };
   let problem = '';
   const peer = await startPeer({ Releases: async () => ({ releases: [release], problem }) });
-  const reachable = await covey('releases', 'shop', ...peer);
+  const reachable = await covey('app', 'releases', 'shop', ...peer);
   expect(reachable).toMatchObject({
     exitCode: 0,
     stdout: expect.stringMatching(/first .*0123456789 .*live$/),
   });
   problem = 'node1: away';
-  const unreachable = await covey('releases', 'shop', '--json', ...peer);
+  const unreachable = await covey('app', 'releases', 'shop', '--json', ...peer);
   expect(unreachable.exitCode).toBe(1);
   expect(JSON.parse(unreachable.stdout)).toMatchObject({ releases: [release], problem });
 });

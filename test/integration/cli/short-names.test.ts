@@ -202,7 +202,13 @@ describe('messages', () => {
     });
 
   test('have short names, except in the plan heading and the last progress line', async () => {
-    const { stdout } = await covey(['snapshot', shop.name, '--verbose', ...peerArgs(await serve())]);
+    const { stdout } = await covey([
+      'snapshot',
+      'create',
+      shop.name,
+      '--verbose',
+      ...peerArgs(await serve()),
+    ]);
     for (const text of [
       `Plan: snapshot ${shop.name}\n`,
       'stop shop\n',
@@ -214,8 +220,8 @@ describe('messages', () => {
 
   test('have short names in problems and errors', async () => {
     const peer = peerArgs(await serve());
-    expect((await covey(['app', shop.name, ...peer])).stdout).toContain(short);
-    expect(await covey(['releases', shop.name, ...peer])).toMatchObject({
+    expect((await covey(['app', 'show', shop.name, ...peer])).stdout).toContain(short);
+    expect(await covey(['app', 'releases', shop.name, ...peer])).toMatchObject({
       exitCode: 72,
       stderr: `covey: ${short}\nStop shop with \`covey app destroy ${shop.name}\`.`,
     });
@@ -223,7 +229,7 @@ describe('messages', () => {
 
   test('keep the full names with --json', async () => {
     const peer = peerArgs(await serve());
-    expect((await covey(['app', 'shop', '--json', ...peer])).stdout).toContain(full);
-    expect((await covey(['releases', 'shop', '--json', ...peer])).stderr).toContain(full);
+    expect((await covey(['app', 'show', 'shop', '--json', ...peer])).stdout).toContain(full);
+    expect((await covey(['app', 'releases', 'shop', '--json', ...peer])).stderr).toContain(full);
   });
 });

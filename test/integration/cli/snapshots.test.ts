@@ -58,10 +58,26 @@ describe('snapshot commands', () => {
       '--wait',
       '--yes',
     ];
-    const { stdout, exitCode } = await covey(['restore', 'shop', ...options, ...peerArgs(served)]);
+    const { stdout, exitCode } = await covey([
+      'snapshot',
+      'restore',
+      'shop',
+      ...options,
+      ...peerArgs(served),
+    ]);
     expect(exitCode).toBe(0);
     expect(stdout.split('\n').at(-1)).toBe('saved snapshot shop_db@x@+before-restore');
-    await covey(['restore', 'shop', '--snapshot', 'a@1', '--snapshot', 'b@2', '--yes', ...peerArgs(served)]);
+    await covey([
+      'snapshot',
+      'restore',
+      'shop',
+      '--snapshot',
+      'a@1',
+      '--snapshot',
+      'b@2',
+      '--yes',
+      ...peerArgs(served),
+    ]);
     expect(requests).toEqual([
       { ...defaults, volumes: ['db', 'files'], at: '2h', to: 'rescue', wait: true },
       { ...defaults, snapshots: ['a@1', 'b@2'] },
@@ -70,15 +86,16 @@ describe('snapshot commands', () => {
 
   test('restore asks for confirmation, and then requests exactly the planned snapshots', async () => {
     const { served, requests } = await startRestorePeer();
-    expect(await covey(['restore', 'shop', ...peerArgs(served)])).toMatchObject({
+    expect(await covey(['snapshot', 'restore', 'shop', ...peerArgs(served)])).toMatchObject({
       exitCode: 65,
       stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
-    await covey(['restore', 'shop', '--plan', ...peerArgs(served)]);
+    await covey(['snapshot', 'restore', 'shop', '--plan', ...peerArgs(served)]);
     expect(requests.splice(0)).toEqual([{ ...defaults, planOnly: true }]);
     const command = [
       process.execPath,
       cliPath,
+      'snapshot',
       'restore',
       'shop',
       '--volume',
@@ -154,13 +171,14 @@ describe('snapshot commands', () => {
         yield { outcome: { app: 'shop', generation: 7 } };
       },
     });
-    const text = await covey(['snapshot', 'shop', ...peerArgs(served)]);
+    const text = await covey(['snapshot', 'create', 'shop', ...peerArgs(served)]);
     expect(text.stdout.split('\n').slice(1)).toEqual([
       'saved snapshot shop_db@x',
       'saved snapshot shop_files@x',
     ]);
     const json = await covey([
       'snapshot',
+      'create',
       'shop',
       '--volume',
       'db',
@@ -170,7 +188,7 @@ describe('snapshot commands', () => {
       ...peerArgs(served),
     ]);
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: { snapshots: ['shop_db@x', 'shop_files@x'] } });
-    await covey(['clone', 'shop', '--volume', 'db', '--to', 'trial', ...peerArgs(served)]);
+    await covey(['volume', 'clone', 'shop', '--volume', 'db', '--to', 'trial', ...peerArgs(served)]);
     const common = { app: 'shop', wait: false, planOnly: false };
     expect(requests).toEqual([
       { ...common, volumes: [], stop: false },
@@ -195,14 +213,22 @@ describe('snapshot commands', () => {
         return { snapshots: [{ ...row, kind: 'plain' }], problems };
       },
     });
-    const reachable = await covey(['snapshots', 'shop', ...peerArgs(served)]);
+    const reachable = await covey(['snapshot', 'list', 'shop', ...peerArgs(served)]);
     expect(reachable).toMatchObject({ exitCode: 0, stderr: '' });
     expect(reachable.stdout.split('\n')).toEqual([
       'NODE   VOLUME   SNAPSHOT   DATE                  KIND',
       'node1  shop_db  shop_db@x  2026-03-01T00:00:00Z  plain, newest',
     ]);
     problems.push('node2: it is not alive');
-    const unreachable = await covey(['snapshots', 'shop', '--node', 'node2', '--json', ...peerArgs(served)]);
+    const unreachable = await covey([
+      'snapshot',
+      'list',
+      'shop',
+      '--node',
+      'node2',
+      '--json',
+      ...peerArgs(served),
+    ]);
     expect(unreachable.exitCode).toBe(1);
     expect(JSON.parse(unreachable.stdout)).toMatchObject({ snapshots: [row], problems });
     expect(requests).toEqual([

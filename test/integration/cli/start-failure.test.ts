@@ -44,7 +44,7 @@ async function failToStart(overrides: object): Promise<number | undefined> {
 }
 
 const doctor = async (host = '127.0.0.1') =>
-  covey(['doctor', '--peer', `${host}:${await freePort()}`], { COVEY_STATE: state });
+  covey(['node', 'doctor', '--peer', `${host}:${await freePort()}`], { COVEY_STATE: state });
 
 it('doctor reports that the peer cannot start because the store is not mounted', async () => {
   const { exitCode: unreachable, stderr: before } = await doctor();

@@ -237,7 +237,7 @@ test('a change that drops a volume is not deployed without a confirmation', asyn
   const warning = { reason: 'volume-removed', message: 'Volume shop_db is removed.' };
   const services = [{ service: 'db', change: 'removed' }];
   const cluster = { ...fromGit, plan: { ...PLAN, services, warningDetails: [warning] } };
-  expect(await run(['env', 'unset', 'shop', 'DB'], cluster)).toMatchObject({
+  expect(await run(['env', 'remove', 'shop', 'DB'], cluster)).toMatchObject({
     exitCode: 65,
     // The app's summary is not repeated, and the warning is only in the error.
     stdout: '\nPlan: deploy shop\n  db  removed\n',

@@ -31,7 +31,7 @@ async function startWatchPeer() {
 test('prints one line per event, without control sequences, until Ctrl-C', async () => {
   const { served, requests } = await startWatchPeer();
   const args = ['shop', '--node', 'node3', '--kind', 'node', '--kind', 'app.gone'];
-  const watching = covey(['watch', ...args, ...peerArgs(served)]);
+  const watching = covey(['cluster', 'watch', ...args, ...peerArgs(served)]);
   await once(watching.stdout, 'data');
   watching.kill('SIGINT');
   expect(await watching).toMatchObject({
@@ -44,7 +44,7 @@ test('prints one line per event, without control sequences, until Ctrl-C', async
 
 test('--json prints each event as a JSON document', async () => {
   const { served } = await startWatchPeer();
-  const watching = covey(['watch', '--json', ...peerArgs(served)]);
+  const watching = covey(['cluster', 'watch', '--json', ...peerArgs(served)]);
   await once(watching.stdout, 'data');
   watching.kill('SIGINT');
   expect(JSON.parse((await watching).stdout)).toEqual({ ...lost, app: '' });
@@ -52,7 +52,7 @@ test('--json prints each event as a JSON document', async () => {
 
 test('exits with 69 if the peer stops', async () => {
   const { served } = await startWatchPeer();
-  const watching = covey(['watch', ...peerArgs(served)]);
+  const watching = covey(['cluster', 'watch', ...peerArgs(served)]);
   await once(watching.stdout, 'data');
   await served.stop(0);
   const { exitCode, stderr } = await watching;

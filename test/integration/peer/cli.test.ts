@@ -34,8 +34,9 @@ describe('deploy', () => {
 
   test('sends all options and prints the operation, its warnings and its outcome', async () => {
     const { served: peer, requests } = await startDeployPeer();
-    const options = ['--master', 'node1', '--slave', 'node2', '--update', '--wait', '--request-id', 'id-1'];
+    const options = ['--master', 'node1', '--replica', 'node2', '--update', '--wait', '--request-id', 'id-1'];
     const { stdout, stderr, exitCode } = await covey([
+      'app',
       'deploy',
       ...shopRepoAndBranch,
       ...options,
@@ -81,9 +82,9 @@ describe('deploy', () => {
         yield* planOnly ? deployProgress.slice(0, 1) : deployProgress;
       },
     });
-    const { stdout } = await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
+    const { stdout } = await covey(['app', 'deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
     expect(stdout.split('\n').slice(-2)).toEqual(app.urls);
-    const planned = await covey(['deploy', ...shopRepoAndBranch, '--plan', ...peerArgs(peer)]);
+    const planned = await covey(['app', 'deploy', ...shopRepoAndBranch, '--plan', ...peerArgs(peer)]);
     expect(planned.stdout).not.toContain('https://');
   });
 
@@ -102,7 +103,7 @@ describe('deploy', () => {
         yield { outcome: { app: plan.app, deployId: 'id-1' } };
       },
     });
-    const running = covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
+    const running = covey(['app', 'deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
     for await (const line of running) if (line.startsWith('https://')) urlSeen.resolve();
     expect(withoutTimes((await running).stdout).split('\n')).toEqual([
       'Plan: deploy shop_master.ddb14',
@@ -124,17 +125,17 @@ describe('deploy', () => {
       },
     });
     const failed = '[time] node1  build  failed: docker compose build failed (exit code 1):';
-    const { stdout, stderr } = await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
+    const { stdout, stderr } = await covey(['app', 'deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
     expect(withoutTimes(stdout)).toBe('[time] The step "build" failed on node1. The app was not changed.');
     expect(stderr.split('\n').slice(1)).toEqual(buildOutput);
-    const verbose = await covey(['deploy', ...shopRepoAndBranch, '--verbose', ...peerArgs(peer)]);
+    const verbose = await covey(['app', 'deploy', ...shopRepoAndBranch, '--verbose', ...peerArgs(peer)]);
     const running = buildOutput.map((detail) => `[time] node1  build  running: ${detail}`);
     expect(withoutTimes(verbose.stdout).split('\n')).toEqual([...running, failed]);
   });
 
   test('sends no master or slave if none is given, so that the app stays on its nodes', async () => {
     const { served: peer, requests } = await startDeployPeer();
-    expect((await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)])).exitCode).toBe(0);
+    expect((await covey(['app', 'deploy', ...shopRepoAndBranch, ...peerArgs(peer)])).exitCode).toBe(0);
     expect(requests).toMatchObject([{ master: '', slave: '' }]);
   });
 
@@ -144,13 +145,21 @@ describe('deploy', () => {
         yield { outcome: { app: 'shop', generation: 7, formerSlave: 'node2' } };
       },
     });
-    const { stdout } = await covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...peerArgs(peer)]);
+    const { stdout } = await covey([
+      'app',
+      'deploy',
+      ...shopRepoAndBranch,
+      '--master',
+      'node1',
+      ...peerArgs(peer),
+    ]);
     expect(stdout).toMatch(/warning: node2 is no longer the replica\. The app has no replica/);
   });
 
   test('requests only the plan with --plan', async () => {
     const { served: peer, requests } = await startDeployPeer();
     const { stdout } = await covey([
+      'app',
       'deploy',
       ...shopRepoAndBranch,
       '--master',
@@ -170,6 +179,7 @@ describe('deploy', () => {
   test('prints one JSON object per line with --json', async () => {
     const { served: peer } = await startDeployPeer();
     const { stdout } = await covey([
+      'app',
       'deploy',
       ...shopRepoAndBranch,
       '--master',
@@ -197,7 +207,7 @@ describe('deploy', () => {
         abortReason.resolve(signal.reason);
       },
     });
-    const running = covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...peerArgs(peer)]);
+    const running = covey(['app', 'deploy', ...shopRepoAndBranch, '--master', 'node1', ...peerArgs(peer)]);
     const [line] = await running
       .iterable()
       [Symbol.asyncIterator]()
@@ -220,7 +230,7 @@ describe('errors', () => {
       const peer = await startFakePeer({
         Apps: () => Promise.reject(new CoveyError(code, 'it is so — here', { hint: 'do that' })),
       });
-      expect(await covey(['apps', ...peerArgs(peer)])).toMatchObject({
+      expect(await covey(['app', 'list', ...peerArgs(peer)])).toMatchObject({
         exitCode,
         stdout: '',
         stderr: 'covey: it is so — here\ndo that',
@@ -238,7 +248,14 @@ describe('errors', () => {
       },
     });
     const samePeerTwice = [...peerArgs(peer), ...peerArgs(peer)];
-    const result = await covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...samePeerTwice]);
+    const result = await covey([
+      'app',
+      'deploy',
+      ...shopRepoAndBranch,
+      '--master',
+      'node1',
+      ...samePeerTwice,
+    ]);
     expect(result).toMatchObject({ exitCode: 69, stderr: 'covey: git does not answer' });
     expect(result.stdout).toContain('Plan: deploy');
     expect(calls).toBe(1);
@@ -246,9 +263,9 @@ describe('errors', () => {
 
   test.each([
     [[], /Usage: covey/],
-    [['deploy', 'repo', '--master', 'x'], /missing required argument 'branch'/],
+    [['app', 'deploy', 'repo', '--master', 'x'], /missing required argument 'branch'/],
     [['move', 'shop'], /required option '--to/],
-    [['maintenance', 'maybe', 'x'], /Allowed choices are on, off/],
+    [['app', 'maintenance', 'maybe', 'x'], /Allowed choices are on, off/],
   ])('the arguments %j exit with 64 and a usage error', async (args, message) => {
     const { exitCode, stderr } = await covey(args);
     expect(exitCode).toBe(64);
@@ -256,11 +273,11 @@ describe('errors', () => {
   });
 
   test.each([
-    [['apps', '--peer', 'a:b'], 65, /not a valid peer address/],
-    [['apps', '--tls-dir', '/nowhere'], 66, /ca\.pem is missing/],
-    [['destroy', ...shopRepoAndBranch], 65, /Cannot ask for confirmation/],
+    [['app', 'list', '--peer', 'a:b'], 65, /not a valid peer address/],
+    [['app', 'list', '--tls-dir', '/nowhere'], 66, /ca\.pem is missing/],
+    [['app', 'destroy', ...shopRepoAndBranch], 65, /Cannot ask for confirmation/],
     [
-      ['apps', '--insecure', '--peer', '127.0.0.1:1'],
+      ['app', 'list', '--insecure', '--peer', '127.0.0.1:1'],
       69,
       /ECONNREFUSED.*\nCheck that the peer is running, or select another one/,
     ],
@@ -277,11 +294,11 @@ test('tries the peers in order until one is serving', async () => {
   starting.setServing(false);
   const peer = await startFakePeer({ Apps: async () => ({}) });
   const peers = [stopped, starting, peer].map(({ port }) => `127.0.0.1:${port}`);
-  expect(await covey(['apps'], { COVEY_PEERS: peers.join(',') })).toMatchObject({
+  expect(await covey(['app', 'list'], { COVEY_PEERS: peers.join(',') })).toMatchObject({
     exitCode: 0,
     stdout: 'No apps.',
   });
-  const failed = await covey(['apps'], { COVEY_PEERS: peers.slice(0, 2).join(',') });
+  const failed = await covey(['app', 'list'], { COVEY_PEERS: peers.slice(0, 2).join(',') });
   expect(failed).toMatchObject({ exitCode: 69 });
   expect(failed.stderr).toMatch(
     /Cannot reach any peer \(tried \S+, \S+\):[\s\S]*ECONNREFUSED[\s\S]*is not serving \(NOT_SERVING\)\.\nCheck that the peer is running/,
@@ -296,7 +313,13 @@ test('destroy --yes runs without asking for confirmation', async () => {
       yield { outcome: { app: 'shop', generation: 7 } };
     },
   });
-  const { stdout, exitCode } = await covey(['destroy', ...shopRepoAndBranch, '--yes', ...peerArgs(peer)]);
+  const { stdout, exitCode } = await covey([
+    'app',
+    'destroy',
+    ...shopRepoAndBranch,
+    '--yes',
+    ...peerArgs(peer),
+  ]);
   expect(exitCode).toBe(0);
   expect(stdout).toContain('shop: done');
   expect(requests).toMatchObject([{ repo: shopRepoAndBranch[0], branch: 'master', planOnly: false }]);
@@ -310,10 +333,10 @@ test('maintenance on and off send the request to the peer', async () => {
       return {};
     },
   });
-  expect(await covey(['maintenance', 'on', 'shop', ...peerArgs(peer)])).toMatchObject({
+  expect(await covey(['app', 'maintenance', 'on', 'shop', ...peerArgs(peer)])).toMatchObject({
     stdout: 'shop: maintenance on',
   });
-  await covey(['maintenance', 'off', 'shop', ...peerArgs(peer)]);
+  await covey(['app', 'maintenance', 'off', 'shop', ...peerArgs(peer)]);
   expect(requests).toEqual([
     { app: 'shop', on: true },
     { app: 'shop', on: false },
@@ -322,8 +345,9 @@ test('maintenance on and off send the request to the peer', async () => {
 
 test('ca init and ca issue create certificates, and ca issue overwrites them only with --force', async () => {
   const dir = certificates.dir('fresh');
-  expect(await covey(['ca', 'init', '--dir', dir])).toMatchObject({ exitCode: 0 });
+  expect(await covey(['cluster', 'ca', 'init', '--dir', dir])).toMatchObject({ exitCode: 0 });
   const issue = [
+    'cluster',
     'ca',
     'issue',
     'node9',
@@ -360,7 +384,7 @@ test('the help lists every command, global option and exit status, and --version
 });
 
 test('names the file in the error if the TLS directory is not a directory', async () => {
-  const failed = await covey(['apps'], { COVEY_TLS_DIR: '/dev/null/tls' });
+  const failed = await covey(['app', 'list'], { COVEY_TLS_DIR: '/dev/null/tls' });
   expect(failed).toMatchObject({
     exitCode: 2,
     stderr: expect.stringContaining('Cannot read /dev/null/tls/operator.pem: Error: ENOTDIR'),

@@ -6,7 +6,6 @@ import { type Command, CommanderError } from 'commander';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
-import { OLD_FLAGS, translateLine } from '../../../src/cli/old-spellings.ts';
 import { loadProgram } from '../../../src/cli/program.ts';
 import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import { findQuotedCommands, findShellTexts, type QuotedCommand, VALUE } from './quoted-commands.ts';
@@ -68,14 +67,6 @@ test('every quoted command and flag exists', async () => {
   const errors = await parseAll(quoted);
   const unknown = quoted.filter((_, at) => errors[at]?.code.startsWith('commander.unknown'));
   expect(unknown.map((each) => describe(each))).toEqual([]);
-});
-
-test('no message uses an old spelling', async () => {
-  const lines = await argumentsInShell(quoted);
-  const isOld = (line: string[] = []) =>
-    translateLine(line).line.join(' ') !== line.join(' ') ||
-    line.some((word) => word === '--service' || OLD_FLAGS.some(([old]) => old === word));
-  expect(quoted.filter((_, at) => isOld(lines[at])).map((each) => describe(each))).toEqual([]);
 });
 
 test('no suggestion is abbreviated with an ellipsis', () => {

@@ -35,7 +35,7 @@ function findUnknownWord(line: string): string | undefined {
 
 /** Returns the arguments of each `covey` command in a page's code blocks and code spans. */
 function commandsInPage(page: string): string[] {
-  const parts = page.replace(/\n## Old spellings\n.*/s, '').split(/^ *```.*$/m);
+  const parts = page.split(/^ *```.*$/m);
   const code = parts.flatMap((part, at) =>
     at % 2 === 1
       ? part.replace(/ # .*/g, '').split('\n')
@@ -55,7 +55,7 @@ const commandsInWeb = (source: string): string[] =>
 test.each([
   ['the manual', ['README.md', 'CONTRIBUTING.md', 'docs/**/*.md', 'examples/*/README.md'], commandsInPage],
   ['the web UI', ['web/**/*.{ts,tsx}'], commandsInWeb],
-])('every command and flag in %s exists, and has its current spelling', (_, patterns, commandsIn) => {
+])('every command and flag in %s exists', (_, patterns, commandsIn) => {
   const commands = globSync(patterns, { cwd: root }).flatMap((file) =>
     commandsIn(readFileSync(`${root}${file}`, 'utf8')).map((line) => ({ file, line })),
   );

@@ -24,7 +24,7 @@ export interface VariableDifferences {
   identifying: string[];
 }
 
-/** The cluster compares the values, because it never returns them. A peer of 0.3.0 finds no difference. */
+/** The cluster compares the values, because it never returns them. */
 export async function compareVariables(
   { connection, signal }: CliSession,
   app: string,

@@ -27,7 +27,7 @@ export const UNMEASURED_BASELINE: Baseline = { serving: [], databases: {} };
 
 const resultSchema = z.object({ baseline: baselineSchema });
 
-/** Returns the baseline in the result of a `hold` or `drain` step. Peers before version 0.4.0 report none. */
+/** Returns the baseline in the result of a `hold` or `drain` step. */
 export const baselineOf = (result: unknown): Baseline | undefined =>
   resultSchema.safeParse(result).data?.baseline;
 
@@ -81,7 +81,7 @@ export const baselineStep = defineNodeStep({
     /** If set, `statuses` are measured with these headers. */
     headers: z.record(z.string(), z.string()).optional(),
   }),
-  optional: true,
+  skipsUndo: true,
   run: async ({ engine }: { engine: Engine }, { project, sites, headers }, { signal }) => {
     const containers = await engine.containers({ project, signal });
     const target = { sites, network: CLUSTER_NETWORK };

@@ -9,7 +9,7 @@ import { singleLine } from '../../../lib/output-block.ts';
 import type { Problem } from '../../../lib/problem.ts';
 
 /**
- * Returns why a node would refuse the app's failover if it were the slave. An older peer reports nothing.
+ * Returns why a node would refuse the app's failover if it were the slave.
  * @param needs can be omitted if the node has the app's release
  */
 export async function checkProposedSlave(

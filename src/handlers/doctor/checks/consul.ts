@@ -41,7 +41,6 @@ export function consulChecks(source: ConsulSource): Check[] {
 
 export function checkConsulLeader(leader: string | undefined): Finding {
   if (leader !== undefined) {
-    // The CLI of 0.3.0 reads "leader is ADDRESS:PORT" instead of the subject.
     const found = `the agent responds, the leader is ${leader}`;
     return { ...okFinding(found), subject: leader.replace(/:\d+$/, '') };
   }

@@ -46,7 +46,6 @@ const DNS_TIMEOUT_MS = 5_000;
 const ORIGIN_TIMEOUT_MS = 12_000;
 
 const NOT_PROBED: ProbeSiteReply = { state: 'unknown', cause: '' };
-/** An older master supports neither `ProbeSite` nor the arrival probe. */
 const NO_REPLY: ProbeSiteReply = { state: 'unknown', cause: 'the master did not reply' };
 
 /** Handles `CheckDomain`. Every step runs even if an earlier one fails, so that one call shows all faults. */

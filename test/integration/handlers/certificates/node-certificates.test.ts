@@ -133,7 +133,7 @@ it('`covey ca renew` renews the certificates of all nodes from a Consul export a
     flags: 0,
     value: Buffer.from(value).toString('base64'),
   }));
-  const child = execFile(process.execPath, ['bin/covey', 'ca', 'renew', '--dir', pathTo('ca')]);
+  const child = execFile(process.execPath, ['bin/covey', 'cluster', 'ca', 'renew', '--dir', pathTo('ca')]);
   child.stdin?.end(JSON.stringify(exported));
   const outputs = [child.stdout, child.stderr].map((stream) => text(stream ?? Readable.from([])));
   const [stdout, stderr] = await Promise.all(outputs);

@@ -19,7 +19,7 @@ async function config(args: string, input = '') {
   };
   const { stdout, stderr, exitCode } = await execa(
     process.execPath,
-    [cliPath, 'config', ...args.split(' ')],
+    [cliPath, 'cluster', 'config', ...args.split(' ')],
     { env, extendEnv: false, reject: false, input },
   );
   expect(stdout + stderr).not.toContain(PASSWORD);

@@ -59,7 +59,6 @@ it('parses the output of inspect.sh, and rejects other output', () => {
     containers: [],
     imageDisks: [],
     consul: 'open',
-    canSecureConsul: false,
     dockerVariant: '',
     listening: [{ port: 22, program: 'sshd' }],
   });

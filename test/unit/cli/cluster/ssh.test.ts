@@ -57,7 +57,7 @@ it('parses store sizes as truncate does, and rejects invalid ones', () => {
 });
 
 it('covey cluster does not run on a node, which must not have the CA key', () => {
-  const { status, stderr } = spawnSync('sh', ['node/covey', 'cluster', 'add', 'root@a'], {
+  const { status, stderr } = spawnSync('sh', ['node/covey', 'node', 'add', 'root@a'], {
     encoding: 'utf8',
   });
   expect([status, stderr]).toEqual([

@@ -106,7 +106,7 @@ describe('a deploy that changes only the slave', () => {
     ]);
   });
 
-  test('ends the rebuilds with `--no-slave`, and resumes them with `--slave`', async () => {
+  test('ends the rebuilds with `--no-replica`, and resumes them with `--replica`', async () => {
     const cluster = await createCluster();
     await deploy(cluster, { master: 'n1', noSlave: true });
     expect(await cluster.record()).toMatchObject({ slave: null, protection_goal: { replica: false } });

@@ -199,7 +199,7 @@ export async function startPushCluster() {
     },
     /** Runs `covey app push` against `node` in the directory `shop`. */
     push: (node: NodeName, ...args: string[]) =>
-      execa(process.execPath, [cliPath, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
+      execa(process.execPath, [cliPath, 'app', 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
         cwd: join(tempDir, 'shop'),
         env: { PATH: '/usr/bin:/bin', HOME: tempDir, COVEY_TLS_DIR: certificates.dir('alice') },
         extendEnv: false,

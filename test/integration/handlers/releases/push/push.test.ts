@@ -13,7 +13,7 @@ describe('covey push', () => {
     const { push, on, record, kept: readPushed, deployed, app } = await startPushCluster();
     const first = await commit('services: {}\n', 'docker-compose.yml');
     await writeFile(join(tempDir, 'shop', 'notes'), 'mine');
-    const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--slave', 'n2');
+    const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--replica', 'n2');
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(
       /^warning: Uncommitted changes are not deployed: notes\nPushed [\d.]+ (B|KiB)\. The commits are stored on n3, n[12], n[12]\./,
