@@ -4,7 +4,7 @@ import type { AppRecord } from './record.ts';
 
 interface App {
   name: string;
-  record: Pick<AppRecord, 'master' | 'domains' | 'balanced' | 'settings'> & { caddyfile?: string };
+  record: Pick<AppRecord, 'master' | 'domains' | 'balanced'> & { caddyfile?: string };
 }
 
 /** Returns the hosts of an app's sites, in lower case and without ports. */

@@ -55,22 +55,9 @@ it('an app whose task has completed is live, and status shows the task as comple
   await pollOutput('app', 'list').toMatch(/^shared-front\S* .* live /m);
 });
 
-it('rejects a move of one of two apps that share a host, and the commands in the hint move both', async () => {
-  const { exitCode, stderr } = await covey('node1', 'move', api.name, '--to', 'node2');
-  expect(exitCode).not.toBe(0);
-  expect(await record(api.name)).toMatchObject({ master: 'node1' });
-  const commands = /To move the apps together, run `(.*)`/.exec(stderr)?.[1]?.split(' && ') ?? [];
-  expect(commands).toHaveLength(4);
-  const run = async (some: string[]) => {
-    for (const command of some) await must('node1', ...command.split(' '));
-  };
-
-  await run(commands.slice(0, 2));
-  expect((await requestVia('node3', { host: HOST, path: '/api/release' })).body.trim()).toBe('api');
-  expect((await requestVia('node3', { host: HOST, path: '/release' })).status).toBe(503);
-  expect((await covey('node1', 'status')).stdout).toContain(`${HOST} is split between nodes`);
-
-  await run(commands.slice(2));
-  for (const app of [front, api]) expect(await record(app.name)).toMatchObject({ master: 'node2' });
+it('serves both apps of a host after one of them has moved', async () => {
+  await must('node1', 'covey', 'move', api.name, '--to', 'node2');
+  expect(await record(api.name)).toMatchObject({ master: 'node2' });
+  expect(await record(front.name)).toMatchObject({ master: 'node1' });
   for (const node of NODES) await expectBothServed(node);
 });

@@ -37,20 +37,7 @@ const execaOptions = (overrides: object) => ({
 
 test('passes through the input, output, error output and exit status of the command', async () => {
   const { peer, inputs } = await startEchoPeer([{ stderr: bytes('oh') }]);
-  const options = [
-    '--service',
-    'web',
-    '--container',
-    'c',
-    '--node',
-    'n2',
-    '-e',
-    'A=b',
-    '-e',
-    'C=',
-    '-u',
-    '1:2',
-  ];
+  const options = ['--container', 'c', '--node', 'n2', '-e', 'A=b', '-e', 'C=', '-u', '1:2'];
   const input = Buffer.from([...bytes('one\n'), 0xff, 0x00]);
   const done = await execa(
     process.execPath,
@@ -62,7 +49,7 @@ test('passes through the input, output, error output and exit status of the comm
   expect(Buffer.from(done.stderr).toString()).toBe('oh');
   expect(inputs[0]?.start).toEqual({
     app: 'shop',
-    service: 'web',
+    service: '',
     container: 'c',
     argv: ['ls', '-l', '--json'],
     tty: false,
@@ -155,7 +142,6 @@ test.each([
   ['db web', 'db psql shop', 'db', 'psql shop'],
   ['db web', 'bd -- psql', 'bd', 'psql'],
   ['db web', '-- db psql', '', 'db psql'],
-  ['db web', '--service web db -- psql', 'web', 'db psql'],
   ['db web', '--container c db -- psql', '', 'db psql'],
   ['no-program', 'no-program -- psql', 'no-program', 'psql'],
   ['web', 'cat -- file', '', 'cat file'],

@@ -39,22 +39,15 @@ async function run(line: string, names: string[], slave = 'n2') {
       yield { outcome: { app: repo } };
     },
   });
-  return { ...(await covey(['failover', 'show', ...line.split(' '), ...peerArgs(peer)])), calls };
+  return { ...(await covey(['failover', ...line.split(' '), ...peerArgs(peer)])), calls };
 }
 
 test.each([
   ['test shop --every 7d', ['shop'], ['schedule shop 7d']],
   ['now shop --yes --wait', ['shop'], ['deploy covey:shop n2 fromReplica sameCommit wait']],
   ['now shop --plan', ['shop'], ['deploy covey:shop n2 fromReplica sameCommit planOnly']],
-  ['test', ['test'], ['show test']],
-  ['test on --after 1m', ['test', 'on'], ['set test on 1m', 'show test']],
-  ['now off', ['now'], ['set now off', 'show now']],
-  ['shop --after 1m on', ['shop'], ['set shop on 1m', 'show shop']],
   ['on shop --after 1m', ['shop', 'on'], ['set shop on 1m', 'show shop']],
-  ['on off', ['on', 'off'], ['set on off', 'show on']],
-  ['on off', ['off', 'online'], ['set off on', 'show off']],
   ['show shop', ['shop', 'show'], ['show shop']],
-  ['show', ['show_main.41111'], ['show show_main.41111']],
   ['test test', ['test'], ['test test', 'show test']],
   ['test on', ['on'], ['test on', 'show on']],
 ])('covey failover %s, with the apps %j', async (line, apps, calls) => {

@@ -16,7 +16,7 @@ for command in "$@"; do target=$machine machine=$command; done
 cd "$MACHINES/\${target#root@}" || exit 255
 case $command in
   *'sh -s --') cat > /dev/null; cat facts; echo "consul=$(cat state)"; [ -e unsettled ] || echo settled=yes ;;
-  *'nodes --json') cat ../nodes ;;
+  *'node list --json') cat ../nodes ;;
   *'doctor --json'*) cat doctor ;;
   *'sed -n'*) cat key ;;
   *COVEY_ENCRYPT*)
@@ -56,7 +56,7 @@ afterEach(async () => {
 async function createMachines(...names: string[]): Promise<void> {
   for (const name of names) {
     await mkdir(machinePath(name), { recursive: true });
-    const facts = ['clock=1', 'free=1', `node=${name}`, 'container=covey-consul', 'closes=yes', ''];
+    const facts = ['clock=1', 'free=1', `node=${name}`, 'container=covey-consul', ''];
     await writeFile(machinePath(name, 'facts'), facts.join('\n'));
     await writeFile(machinePath(name, 'state'), '');
     await writeFile(machinePath(name, 'key'), '');
@@ -137,11 +137,6 @@ it('updates the locally stored settings for nodes that are added later', async (
 it.each([
   [['a'], async () => undefined, 'b (10.0.0.2) is also a node of the cluster. Add it to the command.'],
   [['a', 'a', 'b'], async () => undefined, 'a is listed twice'],
-  [
-    ['a', 'b'],
-    () => writeFile(machinePath('b', 'facts'), 'clock=1\nfree=1\nnode=b\ncontainer=covey-consul\n'),
-    'root@b has an older version of covey',
-  ],
   [
     ['a', 'b'],
     () => writeFile(machinePath('b', 'facts'), 'clock=1\nfree=1\n'),

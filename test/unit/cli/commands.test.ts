@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
-import { commandNames, loadCommands, subcommandNames } from '../../../src/cli/commands.ts';
+import { commandNames, loadCommands } from '../../../src/cli/commands.ts';
 import {
   commandPath,
   createProgram,
@@ -59,12 +59,13 @@ it('the help does not show the old names of commands and flags', () => {
     expect(helpOf(command)).not.toMatch(/\b(try|prove)\b|--(longest|slave|no-slave|dry-run|service|off)\b/);
 });
 
-it('each subcommand is registered under its own name', () => {
-  for (const command of program.commands)
-    expect(command.commands.map((each) => each.name())).toEqual(
-      expect.arrayContaining(subcommandNames(command.name())),
-    );
-});
+it.each(program.commands.flatMap((noun) => noun.commands.map((each) => [noun.name(), each.name()])))(
+  'covey %s %s is registered under its own name',
+  async (noun, name) => {
+    const [loaded] = await loadCommands([noun, name]);
+    expect(loaded?.commands.map((each) => each.name())).toContain(name);
+  },
+);
 
 it.each([
   ['status', ['status']],
@@ -76,7 +77,9 @@ it.each([
   const loaded = await loadCommands(parseGlobalOptions(createProgram(), line.split(' ')));
   expect(loaded.map((command) => command.name())).toEqual(path.slice(0, 1));
   const subcommands = loaded.flatMap((command) => command.commands.map((each) => each.name()));
-  expect(subcommands.filter((name) => subcommandNames(path[0] ?? '').includes(name))).toEqual(path.slice(1));
+  expect(
+    subcommands.filter((name) => (path[0] === 'app' ? ['list', 'show'] : ['dns', 'config']).includes(name)),
+  ).toEqual(path.slice(1));
 });
 
 it.each(['stauts', 'constructor', '--help'])('"covey %s" loads all commands', async (word) => {

@@ -19,9 +19,7 @@ it('covey --version loads no library except the argument parser', async () => {
 });
 
 it.each([
-  [['try', '--help'], 'app preview'],
-  [['help', 'try'], 'app preview'],
-  [['prove', '--help'], 'backup verify'],
+  [['app', 'preview', '--help'], 'app preview'],
   [['help', 'app', 'history'], 'app history'],
 ])('covey %j prints the help of %s', async (args, name) => {
   const { stdout } = await execa(process.execPath, [join(root, 'bin/covey'), ...args]);

@@ -70,14 +70,10 @@ it.each([
   'cp ./theme shop:/data',
   'debug report',
   '--json debug report',
-  'import old:/srv/shop',
-  'source shop ./shop',
   'app import old:/srv/shop',
   'app --peer node2 source shop ./shop',
   'app preview shop cart --ask-password',
   'app preview shop .',
-  'preview shop ../cart',
-  'try shop cart',
   'cluster config set git.key --file=key',
   'run shop web -- sh',
   'port-forward shop db:5432',
@@ -113,7 +109,7 @@ it.each(['cluster init root@a', 'cluster add root@a', 'node --peer a add root@a'
   },
 );
 
-it.each(['logs web', 'app show', 'app source', 'snapshots', 'domain list'])(
+it.each(['logs web', 'app show', 'app source', 'snapshot list', 'domain list'])(
   'runs covey %s outside any container only in a project',
   async (line) => {
     expect((await covey(line)).stdout).toMatch(/^container: /);
@@ -122,7 +118,7 @@ it.each(['logs web', 'app show', 'app source', 'snapshots', 'domain list'])(
   },
 );
 
-it.each(['env list shop', 'snapshots shop', 'move shop --to node2'])(
+it.each(['env list shop', 'snapshot list shop', 'move shop --to node2'])(
   'runs covey %s in a container, also in a project',
   async (line) => {
     await write('compose.yaml', '');
@@ -145,11 +141,11 @@ it("calls the node's cluster even if the user has selected another one", async (
 it('copies each image once, and removes an old copy after Ctrl-C has stopped its last command', async () => {
   const running = covey('port-forward shop db:5432', { SCRIPT: 'while :; do sleep 0.05; done' });
   await once(running.stdout, 'data');
-  await Promise.all([1, 2].map(() => covey('source shop', { IMAGE: 'two' })));
+  await Promise.all([1, 2].map(() => covey('app source shop', { IMAGE: 'two' })));
   expect(await cachedCopies()).toEqual(['cli-one', 'cli-two']);
   running.kill('SIGINT');
   expect((await running).stdout).toContain('interrupted');
-  await covey('source shop', { IMAGE: 'two' });
+  await covey('app source shop', { IMAGE: 'two' });
   expect(await cachedCopies()).toEqual(['cli-two']);
   expect(await readFile(join(home, 'unpacked'), 'utf8')).toBe('unpacked\n'.repeat(2));
 });

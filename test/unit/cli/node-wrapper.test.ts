@@ -62,8 +62,7 @@ it('Ctrl-C reaches a command whose output is piped, and its final output and exi
 
 it.each([
   ['check', '/work/my shop'],
-  ['ca', '/work/my shop'],
-  ['push', '/work/my shop'],
+  ['cluster ca', '/work/my shop'],
   ['app push', '/work/my shop'],
   ['cluster ca', '/work/my shop'],
   ['up', '/work/my shop'],
@@ -104,13 +103,13 @@ it("covey up passes the directory's path on the node to its container", async ()
   ]);
 });
 
-it.each(['push', 'check'])('covey %s in a subdirectory mounts the entire repository', async (command) => {
+it.each(['app push', 'check'])('covey %s in a subdirectory mounts the entire repository', async (command) => {
   const repoRoot = join(bin, 'my repo');
   const cwd = join(repoRoot, 'apps/shop');
   for (const each of [cwd, join(repoRoot, '.git')]) await mkdir(each, { recursive: true });
   await writeFile(join(bin, 'docker'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 });
   const env = { PATH: `${bin}:/usr/bin:/bin`, PWD: cwd };
-  const shell = spawn('sh', [resolve('node/covey'), command], {
+  const shell = spawn('sh', [resolve('node/covey'), ...command.split(' ')], {
     cwd,
     env,
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -121,9 +120,9 @@ it.each(['push', 'check'])('covey %s in a subdirectory mounts the entire reposit
 });
 
 it.each([
-  ['whoami', 'running'],
-  ['whoami', 'exited'],
-  ['push', 'running'],
+  ['user whoami', 'running'],
+  ['user whoami', 'exited'],
+  ['app push', 'running'],
 ])('covey %s receives COVEY_TOKEN and COVEY_PEERS by name while the peer is %s', async (command, state) => {
   const script = `#!/bin/sh\n[ "$1" != inspect ] || { echo ${state}; exit; }\necho "$@"\n`;
   await writeFile(join(bin, 'docker'), script, { mode: 0o755 });

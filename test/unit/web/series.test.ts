@@ -45,7 +45,7 @@ test("an app's charts start with its first data, and add nodes only for a multi-
   const use = (cpu: number[]) => ({ cpu, cpuHundredths: [], memoryMb: cpu, lagS: [-1, -1, -1, -1] });
   const reply = {
     since: 1_800_000,
-    intervalMs: 0,
+    intervalMs: 600_000,
     sites: [],
     past: [use([-1, 5, 6, -1]), use([-1, -1, 4, 7])],
   } as never;

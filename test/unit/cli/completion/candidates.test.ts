@@ -16,11 +16,11 @@ test('completes commands and subcommands', () => {
   expect(completionsFor('covey ').fixed).toEqual(commandNames);
   expect(completionsFor('covey --json --peer node2 ').fixed).toEqual(commandNames);
   expect(completionsFor('covey help ').fixed).toEqual(commandNames);
-  expect(completionsFor('covey ca ').fixed).toEqual(['init', 'issue', 'bundle', 'renew', 'root']);
+  expect(completionsFor('covey cluster ca ').fixed).toEqual(['init', 'issue', 'bundle', 'renew', 'root']);
 });
 
 test('completes the options of the command and the global options', () => {
-  const { fixed, typed, prefix } = completionsFor('covey ca init --');
+  const { fixed, typed, prefix } = completionsFor('covey cluster ca init --');
   expect([typed, prefix]).toEqual(['--', '']);
   expect(fixed).toEqual(expect.arrayContaining(['--dir', '--force', '--help', '--peer', '--json']));
   expect(fixed).not.toContain('--master');
@@ -29,38 +29,37 @@ test('completes the options of the command and the global options', () => {
 
 describe('argument and option values', () => {
   test.each([
-    ['covey deploy repo main --master ', 'nodes'],
-    ['covey deploy repo main --master no', 'nodes'],
-    ['covey deploy --slave ', 'nodes'],
-    ['covey maintenance on ', 'apps'],
-    ['covey --peer x:1 maintenance on ', 'apps'],
-    ['covey migrate --no-update p ', 'apps'],
-    ['covey render --app ', 'apps'],
+    ['covey app deploy repo main --master ', 'nodes'],
+    ['covey app deploy repo main --master no', 'nodes'],
+    ['covey app maintenance on ', 'apps'],
+    ['covey --peer x:1 app maintenance on ', 'apps'],
+    ['covey app migrate --no-update p ', 'apps'],
+    ['covey debug render --app ', 'apps'],
     ['covey app preview ', 'apps'],
     ['covey app --peer x:1 follow on ', 'apps'],
     ['covey failover on ', 'apps'],
     ['covey move shop --replica ', 'nodes'],
-    ['covey restore --from-backup ', 'apps'],
-    ['covey snapshot shop --volume ', undefined],
-    ['covey try ', 'apps'],
-    ['covey prove ', 'apps'],
-    ['covey follow --try 7d ', 'apps'],
-    ['covey doctor ', 'nodes'],
+    ['covey backup restore ', 'apps'],
+    ['covey snapshot create shop --volume ', undefined],
+    ['covey app preview ', 'apps'],
+    ['covey backup verify ', 'apps'],
+    ['covey app follow on --preview 7d ', 'apps'],
+    ['covey node doctor ', 'nodes'],
     ['covey check ', 'folders'],
-    ['covey apps --tls-dir ', 'folders'],
-    ['covey apps --ca /etc/', 'files'],
-    ...['stop', 'start', 'restart', 'run', 'port-forward', 'rename', 'source', 'domain protect'].map(
+    ['covey app list --tls-dir ', 'folders'],
+    ['covey app list --ca /etc/', 'files'],
+    ...['stop', 'start', 'restart', 'run', 'port-forward', 'app rename', 'app source', 'domain protect'].map(
       (command) => [`covey ${command} `, 'apps'],
     ),
     ['covey logs --previous ', 'apps'],
     ['covey cp sh', 'copy-paths'],
     ['covey cp shop:/a ./', 'files'],
-    ['covey rename shop ', undefined],
-    ['covey import ', undefined],
-    ['covey deploy ', undefined],
-    ['covey clone shop --volume ', undefined],
-    ['covey maintenance on shop ', undefined],
-    ['covey deploy --nonsense ', undefined],
+    ['covey app rename shop ', undefined],
+    ['covey app import ', undefined],
+    ['covey app deploy ', undefined],
+    ['covey volume clone shop --volume ', undefined],
+    ['covey app maintenance on shop ', undefined],
+    ['covey app deploy --nonsense ', undefined],
   ])('selects the kind of candidates for "%s"', (line, kind) => {
     expect(completionsFor(line)).toMatchObject({ kind, fixed: [], prefix: '' });
   });
@@ -69,8 +68,6 @@ describe('argument and option values', () => {
     ['covey stop shop ', 'services'],
     ['covey restart --wait shop web ', 'services'],
     ['covey run shop ', 'services'],
-    ['covey exec shop --service ', 'services'],
-    ['covey logs shop --previous --service=', 'services'],
     ['covey port-forward shop ', 'service-prefixes'],
     ['covey cp ./theme shop:w', 'service-prefixes'],
     ['covey domain protect shop ', 'sites'],
@@ -80,29 +77,22 @@ describe('argument and option values', () => {
   });
 
   test.each([
-    ['covey maintenance ', ['on', 'off']],
-    ['covey ca issue alice --role ', ['peer', 'operator']],
+    ['covey app maintenance ', ['on', 'off']],
+    ['covey cluster ca issue alice --role ', ['peer', 'operator']],
     ['covey completion ', ['bash', 'zsh', 'fish']],
   ])('offers the fixed choices for "%s"', (line, fixed) => {
     expect(completionsFor(line).fixed).toEqual(fixed);
   });
 
   test('completes values after "=", except paths, which shells handle differently there', () => {
-    expect(completionsFor('covey deploy --master=no')).toEqual({
+    expect(completionsFor('covey app deploy --master=no')).toEqual({
       fixed: [],
       kind: 'nodes',
       typed: 'no',
       prefix: '--master=',
     });
-    expect(completionsFor('covey ca issue x --role=').fixed).toEqual(['peer', 'operator']);
-    expect(completionsFor('covey apps --ca=/etc')).toMatchObject({ kind: undefined, fixed: [] });
-    expect(completionsFor('covey apps --json=')).toMatchObject({ kind: undefined, fixed: [] });
+    expect(completionsFor('covey cluster ca issue x --role=').fixed).toEqual(['peer', 'operator']);
+    expect(completionsFor('covey app list --ca=/etc')).toMatchObject({ kind: undefined, fixed: [] });
+    expect(completionsFor('covey app list --json=')).toMatchObject({ kind: undefined, fixed: [] });
   });
-});
-
-test('offers only the current spellings', () => {
-  expect(completionsFor('covey snapshot ').fixed).toEqual(['create', 'list', 'restore', 'remove']);
-  const { fixed } = completionsFor('covey deploy --');
-  expect(fixed).toContain('--replica');
-  expect(fixed).not.toContain('--slave');
 });

@@ -38,12 +38,6 @@ test('prints "All is well." if there are only notices', () => {
   expect(problemsText({ problems: [], details: [problem('A notice.', '', 'notice')] })).toBe('All is well.');
 });
 
-test('prints the strings of an older peer, which sends no details', () => {
-  expect(problemsText({ problems: ['n1 is not alive'], details: [] })).toBe('Problems:\n  n1 is not alive');
-  expect(noticesText({ notices: ['n1 keeps data'], details: [] })).toBe('Notices:\n  n1 keeps data');
-  expect(noticesText({ notices: [], details: [] })).toBeUndefined();
-});
-
 test('removes terminal control sequences from the message and the fix', () => {
   const details = [problem('\u001b[31mRed.', 'One\ntwo.')];
   expect(problemsText({ problems: [], details })).toBe('Problems:\n  Red.\n    One two.');

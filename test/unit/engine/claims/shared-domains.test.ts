@@ -51,7 +51,7 @@ it('a tenant can redeploy a wildcard under which an operator has since added a h
 const CLIENT_AUTH = 'x.a.org {\n\ttls {\n\t\tclient_auth {\n\t\t\tmode require\n\t\t}\n\t}\n}';
 
 it.each([
-  ['neither app has settings', { settings: null }, { settings: null }, true],
+  ['neither app has settings', { settings: null }, { settings: null }, false],
   ['one app has settings', { settings: null }, {}, false],
   ['one app requires client certificates', { caddyfile: CLIENT_AUTH }, {}, true],
 ])('a host on two nodes is split or not if %s', (_, one, other, expected) => {

@@ -8,10 +8,12 @@ import { fakeKv } from '../../../support/fake-kv.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const HOST = 'shop.example.com';
+/** Requests with client certificates cannot be relayed. */
+const caddyfile = 'shop.example.com {\n\ttls {\n\t\tclient_auth {\n\t\t\tmode require\n\t\t}\n\t}\n}';
 
 function app(name: string, master: string, more: object = {}) {
   const record = { repo_url: `https://git.example.com/${name}`, branch: 'main', master, domains: [HOST] };
-  return { name, record: parseRecord(name, JSON.stringify({ ...record, ...more })) };
+  return { name, record: parseRecord(name, JSON.stringify({ ...record, caddyfile, ...more })) };
 }
 
 const balancedOn = (...nodes: string[]) => ({ balanced: { nodes, services: ['web'], hosts: [HOST] } });

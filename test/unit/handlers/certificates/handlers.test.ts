@@ -11,7 +11,6 @@ import {
   internalRootHandler,
   rootCertificateHandler,
 } from '../../../../src/handlers/certificates/handlers.ts';
-import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { fakeContext, type TestContext } from '../../../support/context.ts';
 
@@ -75,24 +74,6 @@ function coordinator(performer: Partial<Performer>) {
   const deps = fakeContext({ faults: { reach: async () => undefined } });
   return createCoordinator(deps, { app: 'shop', performer } as unknown as CoordinatedOperation).performer;
 }
-
-it('the certificates step is skipped on an older node that does not support it', async () => {
-  const reported: string[] = [];
-  const failingWith = (code: 'invalid' | 'unavailable') => ({
-    run: async () => {
-      throw new CoveyError(code, 'a step that this one does not know');
-    },
-  });
-  const options = {
-    signal,
-    report: (text: string) => void reported.push(text),
-    results: new Map(),
-  };
-  await coordinator(failingWith('invalid')).run(step as unknown as Step, options);
-  expect(reported).toEqual(['a step that this one does not know']);
-  const failing = coordinator(failingWith('unavailable')).run(step as unknown as Step, options);
-  await expect(failing).rejects.toMatchObject({ code: 'unavailable' });
-});
 
 it('undoing the certificates step calls no node', async () => {
   const undoCalls: unknown[] = [];

@@ -72,10 +72,11 @@ it('a finding about a swarm key has no app', async () => {
   expect((await statusWith([finding])).full.details?.[0]).not.toHaveProperty('app');
 });
 
-it('a host whose apps run on different nodes is a problem of each app', async () => {
+it('a host with client certificates whose apps run on different nodes is a problem of each app', async () => {
   const domains = ['shop.example'];
+  const caddyfile = 'shop.example {\n\ttls {\n\t\tclient_auth {\n\t\t\tmode require\n\t\t}\n\t}\n}';
   const memory = fakeMemory({
-    records: { shop: record({ domains }), api: record({ domains, master: 'n2' }) },
+    records: { shop: record({ domains, caddyfile }), api: record({ domains, master: 'n2' }) },
     nodes: ['n1', 'n2'].map((name) => ({ name, reachable: true, containers })),
   });
   const { details, kinds } = await statusFrom(memory);

@@ -236,7 +236,7 @@ describe('a deploy is rejected before anything is written', () => {
       'if the peer does not check the tenant policy',
       { tenant: anna, takes: undefined },
       'refused',
-      /n1 runs an older version/,
+      /n1 has not checked the app/,
     ],
     [
       'for a new commit if the owner no longer exists',

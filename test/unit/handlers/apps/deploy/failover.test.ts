@@ -18,7 +18,9 @@ async function failOver(replicas: object = { [volume]: replica }) {
   const kv = fakeKv();
   kv.write(`app/${identity.name}`, JSON.stringify(record(app, 'old')));
   const blog = record({ master: 'n3', urls: [`https://${HOST}/blog`], domains: [HOST] }, 'blog');
-  kv.write('app/blog', JSON.stringify({ ...blog, ct: {} }));
+  // Requests with client certificates cannot be relayed.
+  const caddyfile = `https://${HOST}/blog {\n\ttls {\n\t\tclient_auth {\n\t\t\tmode require\n\t\t}\n\t}\n}`;
+  kv.write('app/blog', JSON.stringify({ ...blog, ct: {}, caddyfile }));
   const results: Record<string, unknown> = {
     fetch: { commit: 'c' },
     inspect: { ...release(app), domains: [HOST] },
