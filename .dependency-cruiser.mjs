@@ -128,6 +128,7 @@ const browserSafe = [
   'lib/failover-texts',
   'lib/input-rules',
   'lib/output-block',
+  'lib/setting-changes',
   'lib/shell-quote',
   'lib/site-hosts',
   'render/protection',
@@ -249,7 +250,7 @@ const forbidden = [
     to: {
       path: '^(src|lab|bench|test)/',
       pathNot:
-        '^src/(app/settings/extension|cli/(exit|program)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
+        '^src/(app/(settings/extension|description/table)|cli/(exit|program)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
     },
   },
   {

@@ -6,10 +6,7 @@ export const COMPOSE_SCHEMA_FILE = 'schema/compose.schema.json';
 
 /** Returns a JSON Schema for a complete compose file. It validates only `x-covey`. */
 export function composeJsonSchema(): object {
-  // `follow` converts a boolean before it validates it, which the generator cannot see.
-  const { follow } = coveyExtensionSchema.shape;
-  const extension = coveyExtensionSchema.extend({ follow: z.union([z.boolean(), follow]).optional() });
-  const composeFile = z.looseObject({ 'x-covey': extension.nullish() }).meta({
+  const composeFile = z.looseObject({ 'x-covey': coveyExtensionSchema.nullish() }).meta({
     title: 'Compose file with x-covey',
     description:
       'Validates the settings for covey. Use it together with the schema of the Compose Specification.',

@@ -1,7 +1,11 @@
-// Generates the JSON Schema of `x-covey` for editors.
-// Run it with `npm run docs`. `npm test` fails if the file is outdated.
-import { writeFileSync } from 'node:fs';
+// Generates the JSON Schemas for editors, and the table of app settings.
+// Run it with `npm run docs`. `npm test` fails if a file is outdated.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { APP_SETTINGS_PAGE, withAppSettingsTable } from './app-settings-page.ts';
 import { COMPOSE_SCHEMA_FILE, composeJsonSchema } from './compose-schema.ts';
 import { root } from './root.ts';
 
 writeFileSync(`${root}${COMPOSE_SCHEMA_FILE}`, JSON.stringify(composeJsonSchema(), null, 2));
+
+const page = `${root}${APP_SETTINGS_PAGE}`;
+writeFileSync(page, withAppSettingsTable(readFileSync(page, 'utf8')));

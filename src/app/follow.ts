@@ -6,6 +6,8 @@ import { CoveyError } from '../lib/errors.ts';
 import { hoursSchema } from './hours.ts';
 import { FOLLOW_PREFIX, parseKeyValue } from './keys.ts';
 import { mergeRequestSchema } from './merge-requests.ts';
+import type { PreviewSettings } from './preview.ts';
+import type { AppSettings } from './settings/settings.ts';
 
 const waitingSchema = z.looseObject({
   /** Empty if the repository cannot be read. */
@@ -135,3 +137,27 @@ export const withSkippedCommit = (follow: Follow, commit: string): Follow => ({
 
 /** The name of the app secret with which covey reports deploy statuses to the git server. */
 export const GIT_SERVER_TOKEN_SECRET = 'git-server-token';
+
+interface FollowedFields {
+  trial?: PreviewSettings | null | undefined;
+  settings?: AppSettings | null | undefined;
+}
+
+/** @throws CoveyError `refused` if the app has no branch, `invalid` for previews of a preview */
+export function assertFollowable(
+  { name: app, record }: { name: string; record: FollowedFields },
+  previewLifetime: string | null | undefined,
+): void {
+  if (record.trial?.rehearsal)
+    throw new CoveyError('refused', `${app} is a kept rehearsal, so it follows no branch.`, {
+      hint: `Run \`covey app preview ${record.trial.of} BRANCH\` to preview a branch.`,
+    });
+  if (record.settings?.source?.kind === 'upload')
+    throw new CoveyError('refused', `${app} was uploaded from a directory, so it has no branch to follow.`, {
+      hint: `Deploy it from git first, with \`covey up URL --branch BRANCH --name ${app}\`.`,
+    });
+  if (previewLifetime && record.trial)
+    throw new CoveyError('invalid', `${app} is a preview, so it cannot have previews of its own.`, {
+      hint: `Run the command for the original app, ${record.trial.of}.`,
+    });
+}

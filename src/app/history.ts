@@ -1,6 +1,10 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences, shortenOutput } from '../lib/output-block.ts';
+import type { SettingChange } from '../lib/setting-changes.ts';
+
+const texts = z.array(z.string());
+const settingChange = z.object({ key: z.string(), added: texts, removed: texts, changed: texts });
 
 const placement = z.object({ master: z.string(), slave: z.string().nullable() });
 
@@ -24,6 +28,11 @@ export const operationDraft = z.object({
   /** The intended placement. Absent for operations that move nothing. */
   to: placement.optional(),
   commit: z.string().optional(),
+  /** For an upload, whose `commit` is covey's own: that of the uploaded directory, or empty without one. */
+  gitCommit: z.string().optional(),
+  /** The action in the user's terms, if `operation` is too general. */
+  action: z.string().optional(),
+  changes: z.array(settingChange).optional(),
 });
 
 export type OperationDraft = z.output<typeof operationDraft>;
@@ -54,9 +63,15 @@ const pastOperation = operationDraft.extend({
 
 export type PastOperation = z.output<typeof pastOperation>;
 
-const stored = z.object({ operations: z.array(pastOperation) });
+const stored = z.object({
+  operations: z.array(pastOperation),
+  /** The names of the pages with the older entries. See `history-pages.ts`. */
+  pages: texts.default([]),
+});
 
-/** The limit per app, not counting light entries. */
+export type StoredHistory = z.output<typeof stored>;
+
+/** The limit of an app's recent entries, not counting light ones. Older ones move to its pages. */
 const MAX_OPERATIONS = 20;
 
 /** Light entries have their own limit, so that they never displace an operation. */
@@ -67,7 +82,7 @@ const MAX_LIGHT_ENTRIES = 10;
  * everything else.
  */
 const MAX_PASSIVE_OPERATIONS = 5;
-const isPassive = ({ operation }: PastOperation): boolean =>
+export const isPassive = ({ operation }: PastOperation): boolean =>
   ['snapshot', 'clone', 'restart'].includes(operation) || isCron(operation);
 
 /** The size limit of one app's history in Consul. */
@@ -91,9 +106,13 @@ const MAX_DESTROYED_HISTORIES = 50;
  * Parses an app's operations, which are ordered by end time.
  * @throws CoveyError `invalid`
  */
-export function parseOperations(key: string, value: string): PastOperation[] {
+export const parseOperations = (key: string, value: string): PastOperation[] =>
+  parseHistory(key, value).operations;
+
+/** @throws CoveyError `invalid` */
+export function parseHistory(key: string, value: string): StoredHistory {
   try {
-    return stored.parse(JSON.parse(value)).operations;
+    return stored.parse(JSON.parse(value));
   } catch (cause) {
     throw new CoveyError('invalid', `Cannot parse the history in the Consul key ${key}.`, {
       cause,
@@ -102,8 +121,11 @@ export function parseOperations(key: string, value: string): PastOperation[] {
   }
 }
 
-export function formatOperations(operations: readonly PastOperation[]): string {
-  return JSON.stringify({ operations });
+export function formatOperations(
+  operations: readonly PastOperation[],
+  pages: readonly string[] = [],
+): string {
+  return JSON.stringify({ operations, ...(pages.length > 0 && { pages }) });
 }
 
 /**
@@ -132,14 +154,14 @@ const isUnderLock = ({ operation, outcome, light }: PastOperation): boolean =>
   operation !== maintenanceOperation(true) &&
   operation !== maintenanceOperation(false);
 
-const clearPending = (operation: PastOperation): PastOperation => ({ ...operation, pending: false });
+export const clearPending = (operation: PastOperation): PastOperation => ({ ...operation, pending: false });
 
 export const maintenanceOperation = (on: boolean): string => `maintenance ${on ? 'on' : 'off'}`;
 
 /** Returns the history name of a cron job's run. */
 export const cronOperation = (name: string): string => `cron ${name}`;
 
-const isCron = (operation: string): boolean => operation.startsWith('cron ');
+export const isCron = (operation: string): boolean => operation.startsWith('cron ');
 
 /** The result of a recovery, in which another node undid or finished an interrupted operation. */
 export interface RecoveredOperation {
@@ -233,6 +255,28 @@ export function outdatedHistories<T extends { app: string; index: number }>(
     .filter(({ app }) => !apps.has(app))
     .toSorted((a, b) => b.index - a.index)
     .slice(MAX_DESTROYED_HISTORIES);
+}
+
+/** The size limit of the differences in one entry. */
+const MAX_CHANGES_CHARS = 3_000;
+const MAX_ITEM_CHARS = 200;
+
+/** Returns the differences with as many of their items as an entry may store. */
+export function shortenChanges(changes: readonly SettingChange[], limit = 50): SettingChange[] {
+  const shorten = (items: readonly string[]) => [
+    ...items
+      .slice(0, limit)
+      .map((item) => (item.length > MAX_ITEM_CHARS ? `${item.slice(0, MAX_ITEM_CHARS)}…` : item)),
+    ...(items.length > limit ? [`(${items.length - limit} more)`] : []),
+  ];
+  const short = changes.map(({ key, added, removed, changed }) => ({
+    key,
+    added: shorten(added),
+    removed: shorten(removed),
+    changed: shorten(changed),
+  }));
+  const fits = JSON.stringify(short).length <= MAX_CHANGES_CHARS;
+  return fits || limit === 0 ? short : shortenChanges(changes, Math.floor(limit / 2));
 }
 
 function truncateTexts(operation: PastOperation): PastOperation {

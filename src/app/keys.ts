@@ -60,6 +60,9 @@ export const RELEASES_PREFIX = 'covey/releases/';
 /** The history of each app, by app name. A peer watches these keys only while a client does. */
 export const OPERATIONS_PREFIX = 'covey/history/';
 
+/** The older entries of the histories. */
+export const HISTORY_PAGE_PREFIX = 'covey/past/';
+
 /** The last runs of each app's cron jobs, by app name. */
 export const CRON_PREFIX = 'covey/cron/';
 

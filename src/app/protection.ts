@@ -171,12 +171,15 @@ export function parseProtectedSite(text: string, { isPublic = false } = {}): str
   });
 }
 
+export function servesSite(domains: readonly string[], site: string): boolean {
+  const { host } = splitProtectedSite(site);
+  return host === EVERY_SITE || domains.some((domain) => coversHost(domain.replace(/:\d+$/, ''), host));
+}
+
 /** @throws CoveyError `not-found` if the app does not serve the site's host */
 export function assertServesSite(app: string, domains: readonly string[], site: string): void {
+  if (servesSite(domains, site)) return;
   const { host } = splitProtectedSite(site);
-  if (host === EVERY_SITE) return;
-  const hosts = domains.map((domain) => domain.replace(/:\d+$/, ''));
-  if (hosts.some((own) => coversHost(own, host))) return;
   throw new CoveyError('not-found', `${app} has no site on the host ${host}.`, {
     hint: `Run \`covey domain list ${app}\` to list its sites.`,
   });

@@ -35,6 +35,8 @@ export const recordSchema = z.looseObject({
   slave: text.nullish().transform((slave) => slave || null),
   /** True after a takeover left the app without a slave, until a deploy names or declines one. */
   slave_lost: z.boolean().nullish(),
+  /** Set after a failover or the rebuild of a replica. Read it with `intendedNodesOf`. */
+  intended_nodes: z.looseObject({ master: text, slave: text.nullable() }).nullish(),
   /** The ID of the last request that changed only the slave or the protection goal. */
   replica_request_id: text.nullish(),
   /** Set by `covey up` and `covey failover on|off`. Read it with `protectionGoalOf`. */
@@ -118,6 +120,8 @@ export const recordSchema = z.looseObject({
     .nullish(),
   /** The ports of other apps that this app may reach. Deploys and rollbacks carry the field over. */
   links: z.array(appLinkSchema).nullish(),
+  /** The settings under the release's `x-covey`, without secret values. See `withDeclared`. */
+  declared: z.record(text, z.unknown()).nullish(),
   /** Set if `covey up` created the app or `covey app adopt` converted it. */
   settings: appSettingsSchema.nullish(),
   /**

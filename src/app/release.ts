@@ -77,6 +77,8 @@ export const releaseSchema = z.object({
   update: updateSchema.nullish(),
   /** Set if new commits are deployed automatically. */
   follow: followingSchema.nullish(),
+  /** The settings under `x-covey`, which may have passwords. */
+  declared: z.record(z.string(), z.unknown()).optional(),
   /** The backup settings. */
   backup: backupSchema.nullish(),
   /** The services that can be replaced without stopping the app. */

@@ -50,7 +50,7 @@ export function updateScheduleOf(record: RecordFields): UpdateSchedule | undefin
 }
 
 /** The requested values as text. An empty one leaves its field unchanged. */
-interface UpdateScheduleChange {
+export interface UpdateScheduleChange {
   schedule: string;
   zone: string;
   minAge: string;

@@ -42,6 +42,7 @@ const groups: Readonly<Record<string, Entries>> = {
       subcommands: {
         list: async () => (await import('./status/apps.ts')).appsCommand(),
         show: async () => (await import('./status/app.ts')).appCommand(),
+        set: async () => (await import('./apps/set.ts')).setCommand(),
         history: async () => (await import('./status/history.ts')).historyCommand(),
         releases: async () => (await import('./apps/releases.ts')).releasesCommand(),
         import: async () => (await import('./import/import.ts')).importCommand(),

@@ -6,6 +6,7 @@ import type { ServiceChange__Output as ServiceChange } from '../generated/covey/
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { formatSize } from '../lib/bytes.ts';
 import { formatElapsed } from '../lib/durations.ts';
+import { settingChangeText } from '../lib/setting-changes.ts';
 import { waitText } from '../lib/wait-text.ts';
 import { readWarnings } from '../lib/warnings.ts';
 import { addsAllEntrances, entranceChangeLines } from './entrance-text.ts';
@@ -29,6 +30,7 @@ export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTex
   const ifNew = (linesOf: (plan: Plan) => string[]): string[] =>
     shown && isDeepStrictEqual(linesOf(shown), linesOf(plan)) ? [] : linesOf(plan);
   const details = [
+    ...ifNew(({ changes }) => changes.map((change) => sanitizeLine(`  ${settingChangeText(change)}`))),
     ...ifNew(serviceChangeLines),
     ...(areEntrancesListed && addsAllEntrances(plan) ? [] : ifNew(entranceChangeLines)),
     ...(hasSteps ? ifNew(stepListLines) : []),

@@ -8,6 +8,7 @@ import type { AppSummary } from '../app/settings/summary.ts';
 import type { FailoverSettings } from '../generated/covey/v1/FailoverSettings.ts';
 import type { HostDns } from '../generated/covey/v1/HostDns.ts';
 import type { Problem } from '../lib/problem.ts';
+import type { SettingChange } from '../lib/setting-changes.ts';
 import type { actionSchema } from './actions/table.ts';
 
 /** The work of a step, as plain data. Its `kind` selects the implementation. */
@@ -72,6 +73,8 @@ export interface Plan {
   /** For a rollback: the deploy ID of the current release. */
   readonly current?: string;
   readonly expected?: MoveEstimate;
+  /** Set by the engine: the differences in the app's settings. */
+  readonly changes?: readonly SettingChange[];
   /** Set by the engine if the plan commits a record. `before` is empty for a new app. */
   readonly entrances?: { readonly before: readonly Entrance[]; readonly after: readonly Entrance[] };
   /** For a new release of an app with settings on its master: the effect on each service. */

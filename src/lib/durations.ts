@@ -22,6 +22,13 @@ export function parseInterval(text: string): number {
   throw new CoveyError('invalid', `${JSON.stringify(text)} is not a valid interval. ${INTERVAL_FORMAT}`);
 }
 
+/** Returns the shortest text that `parseInterval` turns into these milliseconds. */
+export function formatInterval(milliseconds: number): string {
+  const [unit, length = 1] =
+    Object.entries(INTERVAL_UNITS_MS).findLast(([, ms]) => milliseconds % ms === 0) ?? [];
+  return milliseconds === 0 ? 'off' : `${milliseconds / length}${unit}`;
+}
+
 const AGE_UNITS_MS: Record<string, number> = {
   m: MINUTE_MS,
   h: HOUR_MS,

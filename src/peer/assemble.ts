@@ -2,7 +2,7 @@ import type { ClusterContext } from '../cluster/context.ts';
 import { createActions, type NodeActions } from '../engine/actions/table.ts';
 import { guardClusterHandlers } from '../handlers/access/guard.ts';
 import type { Feature } from '../handlers/feature.ts';
-import { withAuditLog } from '../handlers/operations/audit-log.ts';
+import { createRefusalLog, withAuditLog } from '../handlers/operations/audit-log.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { RpcHandlers } from '../rpc/handler.ts';
 import { clusterMethods, peerMethods } from '../rpc/proto.ts';
@@ -22,9 +22,10 @@ export function assembleFeatures(
     features.map((feature) => feature.rules),
   );
   const audited = withAuditLog(handlersOf(features, 'Cluster', clusterMethods), { kv, node, logger });
+  const onRefusal = createRefusalLog({ kv, node, logger });
   return {
     handlers: {
-      Cluster: guardClusterHandlers(audited, { kv, memory, rules, methods: clusterMethods }),
+      Cluster: guardClusterHandlers(audited, { kv, memory, rules, onRefusal, methods: clusterMethods }),
       Peer: handlersOf(features, 'Peer', peerMethods),
     },
     actions: createActions(features.flatMap(({ steps = [] }) => steps)),

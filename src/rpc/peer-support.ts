@@ -1,4 +1,5 @@
 import type { ProtectRequest } from '../generated/covey/v1/ProtectRequest.ts';
+import type { UpRequest } from '../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { OLDEST_PEER_VERSION, UPGRADE_PATH_HINT } from '../lib/peer-versions.ts';
 import type { PeerConnection } from './connection.ts';
@@ -9,15 +10,17 @@ import { clusterMethods } from './proto.ts';
  * a protected site public. A supported peer checks the other nodes itself.
  * @throws CoveyError `refused`, with the upgrade path
  */
-export async function assertPeerSupported({
-  connection,
-  signal,
-}: {
-  connection: PeerConnection;
-  signal: AbortSignal;
-}): Promise<void> {
-  // The field came with 0.5.0. Unlike the versions, it is also sent to tenants and deploy tokens.
-  if ((await connection.call(clusterMethods.Nodes, {}, { signal })).checksAddresses) return;
+export async function assertPeerSupported(
+  { connection, signal }: { connection: PeerConnection; signal: AbortSignal },
+  { settings }: Pick<UpRequest, 'settings'> = {},
+): Promise<void> {
+  // The fields came with 0.5.0 and 0.6.0. Unlike the versions, they are also sent to tenants and deploy tokens.
+  const { checksAddresses, combinesRules } = await connection.call(clusterMethods.Nodes, {}, { signal });
+  if (checksAddresses && settings && !combinesRules)
+    throw new CoveyError('refused', 'These settings need a newer version of covey on the nodes.', {
+      hint: 'Finish the upgrade of the cluster, and try again.',
+    });
+  if (checksAddresses) return;
   throw new CoveyError(
     'refused',
     `This CLI can deploy only to nodes of covey ${OLDEST_PEER_VERSION} or later, and the peer is older.`,

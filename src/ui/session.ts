@@ -67,7 +67,7 @@ export function createUiSession(peers: UiConnections, assertOpen: () => void = (
   }
   /** The browser plans each `Up` before it runs, so this also keeps it away from a peer that is too old. */
   async function planUp(request: UpRequest, signal: AbortSignal) {
-    await assertPeerSupported({ connection: await peers.connection(), signal });
+    await assertPeerSupported({ connection: await peers.connection(), signal }, request);
     return calls.call<PlanReply>('Plan', { up: await withUploadedSource(peers, request, signal) }, signal);
   }
   async function dryRun(method: string, request: unknown, signal: AbortSignal) {
@@ -123,7 +123,7 @@ const CALLS = [
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
   ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
   ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
-  ...['CheckDomain', 'Catalog', 'Template', 'TemplateLogos'],
+  ...['Describe', 'CheckDomain', 'Catalog', 'Template', 'TemplateLogos'],
   ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges', 'DeleteSnapshots'],
   ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification', 'ScheduleFailoverTest'],
 ];

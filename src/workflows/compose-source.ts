@@ -47,7 +47,7 @@ export function inspectAppSource(request: unknown): SourceDefaults {
   const source = sourceSchema.parse(request);
   if ('repo' in source) return { name: firstValidName([source.path, source.repo]), master: '', slave: '' };
   const project = readComposeFile(source.compose);
-  const { name, master, slave } = parseCoveyExtension(project['x-covey']).extension;
+  const { name, master, replica, slave } = parseCoveyExtension(project['x-covey']).extension;
   const services = Object.values<Record<string, unknown> | null>(Object(project.services));
   const main =
     services.find((each) => each?.depends_on) ?? services.find((each) => each?.ports) ?? services[0];
@@ -55,7 +55,7 @@ export function inspectAppSource(request: unknown): SourceDefaults {
   return {
     name: firstValidName([name, project.name, image, 'app']),
     master: master ?? '',
-    slave: slave ?? '',
+    slave: replica || slave || '',
   };
 }
 

@@ -18,4 +18,5 @@ export const DEPLOY_REQUEST_DEFAULTS = {
   open: [],
   rehearsal: null,
   rehearsalId: '',
+  settings: '',
 } as const satisfies Partial<DeployRequest>;

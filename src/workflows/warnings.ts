@@ -40,6 +40,7 @@ export const workflowPlan = (
   expected: null,
   summary: null,
   services: [],
+  changes: [],
   restoresData: false,
   entrances: null,
   steps,

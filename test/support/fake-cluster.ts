@@ -259,6 +259,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
         at: now - hours * HOUR_MS,
       })),
     }),
+    Describe: () => ({ apps: [], unreadable: [] }),
     Plan: (request) => ({ plan: planOf(request), warnings: [] }),
     Users: () => ({ users: [{ name: 'alice', role: 'admin', blocked: false, apps: [], error: '' }] }),
     Tokens: () => ({ tokens: [] }),

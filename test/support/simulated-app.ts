@@ -1,20 +1,21 @@
 // Runs an app's operations on records alone. It calls the same pure functions as the handlers, in their order.
 
+import { settingFieldsOf } from '../../src/app/description/apply.ts';
 import { accessOf } from '../../src/app/entrances/access.ts';
 import { describeRoutes } from '../../src/app/entrances/describe-routes.ts';
 import { listEntrances } from '../../src/app/entrances/list.ts';
 import { withOpenedPorts } from '../../src/app/entrances/safe-settings.ts';
 import type { ProtectionRule } from '../../src/app/protection.ts';
 import type { AppRecord } from '../../src/app/record.ts';
+import { withPortAccess } from '../../src/app/rules/port-rules.ts';
 import { changeSettings } from '../../src/app/settings/change.ts';
 import { checkAccess } from '../../src/engine/operations/access-check.ts';
+import { ruleChangeOf } from '../../src/engine/operations/rule-change.ts';
 import { admitAccess, withClosedEntrances } from '../../src/handlers/apps/deploy/access.ts';
 import { rollbackSettings } from '../../src/handlers/apps/deploy/adoption.ts';
 import { nextRecord } from '../../src/handlers/apps/deploy/next-record.ts';
 import { describeRestoredApp } from '../../src/handlers/backups/restored-app.ts';
 import { previewProtection, restoredAccess } from '../../src/handlers/routes/site-protection/copies.ts';
-import { withPortAccess } from '../../src/handlers/routes/site-protection/port-rules.ts';
-import { ruleChangeOf } from '../../src/handlers/routes/site-protection/rule-change.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { routeApp } from './routed-app.ts';
 
@@ -70,6 +71,7 @@ function deploy(name: string, app: SimulatedApp | undefined, services: Services,
       deployId: String((app?.past.length ?? -1) + 1),
       members: [],
       settings: requested.settings,
+      fields: settingFieldsOf(spec),
     });
     const admitted = admitAccess({}, { ...requested, release, members: [] }, next);
     const closed = withClosedEntrances(requested, admitted);

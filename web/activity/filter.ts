@@ -1,5 +1,6 @@
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import { HOUR_MS } from '../../src/lib/durations.ts';
+import { settingChangeText } from '../../src/lib/setting-changes.ts';
 import { containsWords, wordsOf } from '../search/match.ts';
 import { describeOutcome, initiatorOf, operationTitleOf, operationTypeOf } from './describe.ts';
 
@@ -16,9 +17,13 @@ export interface ActivityFilter {
 export const NO_ACTIVITY_FILTER: ActivityFilter = { text: '', type: '', user: '', outcome: '', hours: '' };
 
 function searchTextOf(operation: PastOperation): string {
-  const { app, id, by, commit, errorMessage, output, fromMaster, toMaster, source } = operation;
-  const labels = [operationTitleOf(operation), describeOutcome(operation).word];
-  return [...labels, app, id, by, commit, errorMessage, output, fromMaster, toMaster, source].join(' ');
+  const { app, id, by, gitCommit, errorMessage, output, fromMaster, toMaster, source } = operation;
+  const labels = [
+    operationTitleOf(operation),
+    describeOutcome(operation).word,
+    ...operation.changes.map(settingChangeText),
+  ];
+  return [...labels, app, id, by, gitCommit, errorMessage, output, fromMaster, toMaster, source].join(' ');
 }
 
 export const filterActivity = (

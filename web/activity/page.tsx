@@ -24,11 +24,13 @@ const MAX_OPERATIONS = 1_000;
 /** The page `#/activity[/APP]`: the audit log of all apps or of one app. */
 export function ActivityPage({ path: [app = ''] }: PageProps) {
   const { isTenant } = useUi();
-  const history = useFetched(
-    (signal) => callApi<HistoryReply>('History', { app, limit: MAX_OPERATIONS, withAudit: true }, signal),
-    app,
-  );
   const [filter, setFilter] = useState(NO_ACTIVITY_FILTER);
+  const [until, setUntil] = useState('');
+  const request = { app, until, limit: MAX_OPERATIONS, withAudit: true };
+  const history = useFetched(
+    (signal) => callApi<HistoryReply>('History', request, signal),
+    `${app} ${until}`,
+  );
   const operations = history.data?.operations ?? [];
   const matches = filterActivity(operations, filter);
   const exportCsv = () => saveFile('covey-activity.csv', new Blob([formatActivityCsv(matches)]));
@@ -54,7 +56,9 @@ export function ActivityPage({ path: [app = ''] }: PageProps) {
               operations={operations}
               matches={matches}
               onClear={() => setFilter(NO_ACTIVITY_FILTER)}
+              onOlder={setUntil}
             />
+            {until && <Button onClick={() => setUntil('')}>{t('Show the newest entries')}</Button>}
           </>
         )}
       </Loaded>
@@ -70,9 +74,11 @@ interface ResultsProps {
   operations: readonly PastOperation[];
   matches: readonly PastOperation[];
   onClear: () => void;
+  /** Loads the entries up to this time. */
+  onOlder: (until: string) => void;
 }
 
-function Results({ operations, matches, onClear }: ResultsProps) {
+function Results({ operations, matches, onClear, onOlder }: ResultsProps) {
   const [oldest] = operations;
   if (!oldest) return <Empty icon={Activity} title={t('No operations yet.')} />;
   return (
@@ -86,18 +92,12 @@ function Results({ operations, matches, onClear }: ResultsProps) {
             formatDateTime(oldest.ended),
           )}
         </b>{' '}
-        {t(
-          'covey retains about 20 operations per app. Admins also see the last changes to users, nodes and settings.',
-        )}
+        {t('covey retains a year of entries. Admins also see the changes to users, nodes and settings.')}
       </small>
       {operations.length >= MAX_OPERATIONS && (
-        <Alert
-          tone="neutral"
-          title={t(
-            'Only the newest {} operations are loaded. Select an app to see its older ones.',
-            formatNumber(MAX_OPERATIONS),
-          )}
-        />
+        <Button onClick={() => onOlder(new Date(oldest.ended).toISOString())}>
+          {t('Show older entries')}
+        </Button>
       )}
       {matches.length > 0 ? (
         <OperationTable operations={matches} />

@@ -8,6 +8,7 @@ import { ErrorAlert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';
 import { Card } from '../ui/layout.tsx';
 import { AdoptNotice } from './adopt.tsx';
+import { AllSettingsCard } from './all-settings.tsx';
 import { ComposeCard } from './compose-files.tsx';
 import { DangerZone } from './danger-zone.tsx';
 import { FollowCard } from './follow.tsx';
@@ -38,6 +39,7 @@ export function AppSettingsTab({ app, details }: AppTabProps) {
           {source && !app.trial && <PreviewsCard app={app} />}
         </div>
       </div>
+      <AllSettingsCard app={app} />
       {canAct && (settings || error) && <ComposeCard app={app} settings={settings} />}
       {canAct && <DangerZone app={app} defaultDomain={settings?.defaultDomain ?? ''} />}
     </>

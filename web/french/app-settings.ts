@@ -151,4 +151,8 @@ export const FRENCH_APP_SETTINGS: Readonly<Record<string, string>> = {
     'covey déploie l’application depuis la nouvelle source. Elle conserve son nom, ses données et son historique. Un champ vide reste inchangé.',
   'Start maintenance': 'Activer la maintenance',
   'The maintenance page is off.': 'La page de maintenance est désactivée.',
+  'All settings': 'Tous les réglages',
+  'Edit {}': 'Modifier {}',
+  'YAML, as under x-covey. An empty value resets the setting. Example: {}':
+    'En YAML, comme sous x-covey. Une valeur vide rétablit le réglage par défaut. Exemple : {}',
 };

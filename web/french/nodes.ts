@@ -25,10 +25,10 @@ export const FRENCH_NODES: Readonly<Record<string, string>> = {
   '{} of {} since {}.': '{} sur {} depuis le {}.',
   operation: 'opération',
   operations: 'opérations',
-  'covey retains about 20 operations per app. Admins also see the last changes to users, nodes and settings.':
-    'covey conserve environ 20 opérations par application. Les administrateurs voient aussi les dernières modifications des utilisateurs, des nœuds et des paramètres.',
-  'Only the newest {} operations are loaded. Select an app to see its older ones.':
-    'Seules les {} dernières opérations sont chargées. Choisissez une application pour voir les précédentes.',
+  'covey retains a year of entries. Admins also see the changes to users, nodes and settings.':
+    'covey conserve un an d’entrées. Les administrateurs voient aussi les modifications des utilisateurs, des nœuds et des paramètres.',
+  'Show older entries': 'Afficher les entrées plus anciennes',
+  'Show the newest entries': 'Afficher les dernières entrées',
   'No operation matches these filters.': 'Aucune opération ne correspond à ces filtres.',
   'Clear the filters': 'Effacer les filtres',
   Finished: 'Fin',

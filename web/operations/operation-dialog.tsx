@@ -15,6 +15,7 @@ import { EntranceChanges } from './entrances.tsx';
 import { OpenChoices, useOpenChoices } from './open-choices.tsx';
 import type { OperationCall } from './operation-call.ts';
 import { ServiceChanges } from './service-changes.tsx';
+import { SettingChanges } from './setting-changes.tsx';
 import { Warnings, warningsIn } from './warnings.tsx';
 
 /** The operations that the `Plan` call supports. */
@@ -202,6 +203,7 @@ function PlanSummary({ reply, isOpen }: { reply: PlanReply; isOpen: boolean }) {
           )}
         </p>
       )}
+      <SettingChanges changes={reply.plan?.changes ?? []} />
       <ServiceChanges
         services={reply.plan?.services ?? []}
         restoresData={Boolean(reply.plan?.restoresData)}

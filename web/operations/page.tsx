@@ -13,6 +13,7 @@ import { Button, LinkButton } from '../ui/button.tsx';
 import { PageHeader } from '../ui/layout.tsx';
 import { Empty, Loading } from '../ui/states.tsx';
 import { CancelButton, OperationDetails } from './details.tsx';
+import { SettingChanges } from './setting-changes.tsx';
 
 /** After these errors the steps may still arrive, from another peer or once the plan exists. */
 const RETRYABLE_CODES = [CONNECTION_LOST, 'unavailable', 'not-found'];
@@ -60,6 +61,7 @@ export function FollowedOperation({ app, id }: { app: string; id: string }) {
     return (
       <>
         <p class="muted">{describeOrigin(past)}</p>
+        <SettingChanges changes={past.changes} />
         <OperationDetails operation={withOutcome(live, past, failure)} />
         {!live && error && !past.output && (
           <Empty
@@ -129,9 +131,9 @@ function withOutcome(
   };
 }
 
-const describeOrigin = ({ operation, begun, by, held }: PastOperation) =>
+const describeOrigin = ({ operation, action, begun, by, held }: PastOperation) =>
   [
-    capitalize(translateTerm(operation)),
+    capitalize(translateTerm(action || operation)),
     formatDateTime(begun),
     by && t('started by {}', by),
     held > 0 && t('requests held for {}', formatDuration(held)),

@@ -34,22 +34,26 @@ const scheduleFields = {
 };
 
 /** The schedule for image updates: `x-covey.update` in the compose file, and its stored form. */
-export const updateExtension = z
-  .strictObject({
-    ...scheduleFields,
-    'min-age': z
-      .string({ error: 'must be an interval, such as "3d"' })
-      .superRefine(refineWith(parseInterval))
-      .optional()
-      .describe('The time for which a newer image waits before it is deployed, such as "3d".'),
-    rehearse: z.boolean().optional().describe('Whether each update is rehearsed first.'),
-  })
-  .transform(({ 'min-age': minAge, ...others }) => ({ ...others, ...(minAge && { min_age: minAge }) }));
+export const updateExtension = z.strictObject({
+  ...scheduleFields,
+  'min-age': z
+    .string({ error: 'must be an interval, such as "3d"' })
+    .superRefine(refineWith(parseInterval))
+    .optional()
+    .describe('The time for which a newer image waits before it is deployed, such as "3d".'),
+  rehearse: z.boolean().optional().describe('Whether each update is rehearsed first.'),
+});
 export const updateSchema = z.looseObject({
   schedule: z.string(),
   timezone: z.string(),
   min_age: z.string().optional(),
   rehearse: z.boolean().optional(),
+});
+
+/** Converts `x-covey.update` to its stored form. */
+export const updateOf = ({ 'min-age': minAge, ...others }: z.output<typeof updateExtension>) => ({
+  ...others,
+  ...(minAge && { min_age: minAge }),
 });
 
 /** A command to run in a container: a line for its `sh`, or a list of arguments. */

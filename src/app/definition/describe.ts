@@ -15,14 +15,14 @@ import { findOutsideResources } from '../outside-resources.ts';
 import type { Release, ReleaseVolume } from '../release.ts';
 import { codeVolumesOf } from '../settings/data/whole-mounts.ts';
 import { newDifferenceWarnings } from '../settings/differences.ts';
-import { parseCoveyExtension } from '../settings/extension.ts';
+import { declaredDescriptionOf, parseCoveyExtension } from '../settings/extension.ts';
 import { summaryOf } from '../settings/summary.ts';
 import { parseBackupSettings } from './backup.ts';
 import { isPerNodeVolume, parseBalanceSpec } from './balanced.ts';
 import { parseCheckUrls } from './checks.ts';
 import { containersOf, volumeName } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
-import { parseCronJobs } from './cron.ts';
+import { parseCronJobs, updateOf } from './cron.ts';
 import { changedDatabaseWarnings } from './database-variables.ts';
 import { parseFollowOptions } from './following.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
@@ -157,6 +157,7 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
   if (problems.length > 0) return { problems, warnings };
   const variables = variablesOf(config);
   const { takeover, update } = extension;
+  const declared = declaredDescriptionOf(extension);
   const follow = parseFollowOptions(extension.follow);
   const runningCode = codeVolumesOf(summaryOf(before)?.paths ?? []).map(({ path }) => path);
   const release = {
@@ -175,7 +176,8 @@ export function tryDescribeRelease(source: ReleaseSource): ReleaseValidation {
     serviceJson: source.serviceJson ?? '',
     ...(takeover && { takeover: takeoverOf(takeover) }),
     ...(commands.cron.length > 0 && { cron: commands.cron }),
-    ...(update && { update }),
+    ...(update && { update: updateOf(update) }),
+    ...(Object.keys(declared).length > 0 && { declared }),
     ...(follow && { follow }),
     ...(backup && { backup }),
     ...(startFirst.swap && { swap: startFirst.swap }),

@@ -5,30 +5,29 @@ import { parseHours } from '../hours.ts';
 import { parsePreviewLifetimeChange } from '../merge-requests.ts';
 import { refineWith } from './refine.ts';
 
-/** The schema of `x-covey.follow` in the compose file: `true`, or a mapping of options. */
-export const followExtension = z.preprocess(
-  (value) => (value === true ? {} : value || null),
-  z
-    .strictObject(
-      {
+/** The schema of `x-covey.follow` in the compose file. */
+export const followExtension = z.union(
+  [
+    z.boolean(),
+    z
+      .strictObject({
         'not-between': z.string().optional().describe('Hours without deploys, such as "08:00-18:00".'),
         zone: z.string().optional().describe('The IANA time zone of `not-between`.'),
-        report: z.string().optional(),
+        report: z.string().optional().describe("The URL of the git server's API, for commit statuses."),
         try: z
           .string()
           .superRefine(refineWith(parsePreviewLifetimeChange))
           .optional()
           .describe('The lifetime of the previews of merge requests.'),
-      },
-      {
-        error:
-          'must be `true` or a mapping with the keys `not-between` (such as "08:00-18:00"), `zone`, `report` or `try`',
-      },
-    )
-    .superRefine(({ 'not-between': hours = PLACEHOLDER_HOURS, zone = '' }, issue) =>
-      refineWith(() => parseHours(hours, zone))(hours, issue),
-    )
-    .nullable(),
+      })
+      .superRefine(({ 'not-between': hours = PLACEHOLDER_HOURS, zone = '' }, issue) =>
+        refineWith(() => parseHours(hours, zone))(hours, issue),
+      ),
+  ],
+  {
+    error:
+      'must be `true` or a mapping with the keys `not-between` (such as "08:00-18:00"), `zone`, `report` or `try`',
+  },
 );
 
 /** Used if no hours are set, so that the time zone is still validated. */
@@ -45,10 +44,15 @@ export const followingSchema = z.looseObject({
 export type DeclaredFollow = z.output<typeof followingSchema>;
 
 export function parseFollowOptions(
-  declared: z.output<typeof followExtension> | undefined,
+  declared: z.output<typeof followExtension> | null | undefined,
 ): DeclaredFollow | null {
   if (!declared) return null;
-  const { 'not-between': hours = '', zone = '', report = '', try: previewLifetime = '' } = declared;
+  const {
+    'not-between': hours = '',
+    zone = '',
+    report = '',
+    try: previewLifetime = '',
+  } = declared === true ? {} : declared;
   return { not_between: hours, zone, report, trials: previewLifetime };
 }
 

@@ -4,6 +4,7 @@ import { ROUTES_KEY } from '../definition/service-routes.ts';
 import { joinProxyNetwork } from '../proxy-networks.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
+import { declaredSettings } from './extension.ts';
 import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
 import { ensureResolvableName } from './routes/container-names.ts';
@@ -19,9 +20,12 @@ export const APPLIED_SETTINGS_KEYS: readonly string[] = [ROUTES_KEY, SUMMARY_KEY
 /**
  * Turns the model of an app's source into the model that runs. `covey check`, the plan and the
  * nodes all use this function. Faults are not thrown, but listed in the summary in the result.
- * @param source the output of `docker compose config`, with `$` escaped
+ * @param loaded the output of `docker compose config`, with `$` escaped
  */
-export function applySettings(source: ProjectModel, context: SettingsContext): ProjectModel {
+export function applySettings(loaded: ProjectModel, context: SettingsContext): ProjectModel {
+  const { overrides, start_first: startFirst = [] } = context.settings;
+  const extension = { ...Object(loaded['x-covey']), ...mapModelStrings(overrides ?? {}, escapeText) };
+  const source = overrides ? { ...loaded, 'x-covey': extension } : loaded;
   const routes = context.settings.data_only
     ? { model: withForwardedPorts(source, context), summary: {} }
     : withRoutes(source, context);
@@ -39,7 +43,7 @@ export function applySettings(source: ProjectModel, context: SettingsContext): P
   const summary = mergeSummaries([
     routesSummary,
     data.summary,
-    { differences, startFirst: context.settings.start_first ?? [] },
+    { differences, startFirst: [...startFirst, ...(declaredSettings(extension)['start-first'] ?? [])] },
   ]);
   const final = withPrebuiltImages({ model: data.model, summary }, source, context);
   return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };

@@ -91,6 +91,8 @@ export const appSettingsSchema = z.looseObject({
   ignored_labels: z.array(z.string()).optional(),
   /** The services that may briefly run twice, as with the label `covey.beside: "true"`. */
   start_first: z.array(z.string()).optional(),
+  /** Values that replace keys of `x-covey`, such as `backup`. */
+  overrides: z.record(z.string(), z.unknown()).optional(),
   /** The user's choices, and every path that an earlier release stored as data. */
   paths: z.array(pathSettingSchema).default([]),
   /**

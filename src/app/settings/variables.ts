@@ -53,7 +53,7 @@ const MAX_TOTAL_BYTES = 256 * 1024;
 export function changeVariables(
   current: readonly AppVariable[],
   { files, unset, set, generate }: RequestedVariableChanges,
-  randomValue: () => string,
+  randomValue = (): string => '',
 ): AppVariable[] {
   const byFileAndName = new Map(current.map((each) => [keyOf(each), each]));
   const add = (variable: AppVariable) => byFileAndName.set(keyOf(variable), variable);

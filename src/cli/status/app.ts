@@ -4,7 +4,6 @@ import type { AppLink__Output as AppLink } from '../../generated/covey/v1/AppLin
 import type { AppReply__Output as AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { LockHolder__Output as LockHolder } from '../../generated/covey/v1/LockHolder.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
-import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { nodeRoleText } from '../../lib/failover-texts.ts';
@@ -99,7 +98,7 @@ function recordText(
   ];
   const lines = fields
     .filter(([, value]) => value !== '')
-    .map(([title = '', value = '']) => `  ${title.padEnd(12)}${sanitizeLine(value)}`);
+    .map(([title = '', value = '']) => `  ${`${title} `.padEnd(12)}${sanitizeLine(value)}`);
   return [sanitizeLine(record.name), ...lines].join('\n');
 }
 
@@ -166,43 +165,21 @@ function sourceFields({ source, repo, branch }: App): AppField[] {
   ];
 }
 
-/** Returns the lines for an app's settings, or none if it has no settings. */
+/** The settings that have lines above, which also show their state and need no call to Consul. */
+const LISTED_KEYS = ['source', 'branch', 'protect', 'links', 'master', 'replica', 'update', 'follow'];
+
 async function loadSettingsFields(app: App | null, { connection, signal }: CliSession): Promise<AppField[]> {
   if (app === null || app.error !== '') return [];
   try {
     const limits = { signal, deadline: SETTINGS_TIMEOUT_MS };
-    return settingsFields(await connection.call(clusterMethods.Settings, { app: app.name }, limits));
+    const { apps } = await connection.call(clusterMethods.Describe, { app: app.name }, limits);
+    const rows = apps.flatMap((each) => each.rows).filter(({ key }) => !LISTED_KEYS.includes(key));
+    return rows.map(({ key, items }) => [key, items.join(', ')]);
   } catch (thrown) {
     signal.throwIfAborted();
-    // An app without a source has no settings to show.
+    // An app without a source has few settings to show.
     return app.source ? [['settings', `unknown: ${asCoveyError(thrown).message}`]] : [];
   }
-}
-
-function settingsFields({
-  project,
-  domains,
-  paths,
-  unpublished,
-  variables,
-  ignoredLabels,
-  startFirst,
-}: SettingsReply): AppField[] {
-  const pathsFor = (use: string) => paths.flatMap((each) => (each.use === use ? [each.path] : [])).join(' ');
-  return [
-    ['directory', project?.path ?? ''],
-    ['files', project?.files.join(' ') ?? ''],
-    ['profiles', project?.profiles.join(' ') ?? ''],
-    ['domains', domains.join(' ')],
-    ['unpublished', unpublished.join(' ')],
-    ['ignored labels', ignoredLabels.join(' ')],
-    ['start-first', startFirst.join(' ')],
-    ['data', pathsFor('data')],
-    ['caches', pathsFor('cache')],
-    ['host paths', pathsFor('host')],
-    ['in release', pathsFor('release')],
-    ['variables', [...new Set(variables.map(({ name }) => name))].join(' ')],
-  ];
 }
 
 function linkText({ host, port, target, isTargetGone }: AppLink): string {

@@ -1,7 +1,9 @@
 import { Command } from 'commander';
 import type { HistoryReply__Output as HistoryReply } from '../../generated/covey/v1/HistoryReply.ts';
+import type { HistoryRequest } from '../../generated/covey/v1/HistoryRequest.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
 import { formatDuration } from '../../lib/durations.ts';
+import { settingChangeText } from '../../lib/setting-changes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { callAndPrint } from '../call-and-print.ts';
 import { appsInHistory } from '../names/resolve.ts';
@@ -9,24 +11,29 @@ import { APP_HELP, parsePositiveIntegerOption } from '../options.ts';
 import { formatTable, formatUtcTime, indentMessage, sanitizeLine } from '../output.ts';
 
 const help = `
-The newest operation is listed last. Times are in UTC.
+The newest entry is listed last. Times are in UTC. Without an app, admins also
+see the changes to users, nodes and the cluster's settings.
 
 Examples:
   covey app history
-  covey app history shop --limit 5`;
+  covey app history shop --limit 5
+  covey app history --by anna --since 2026-03-01 --until 2026-03-31`;
 
 export function historyCommand(): Command {
   return new Command('history')
-    .description('list past operations with their callers and outcomes')
+    .description('list who changed or entered the apps, and what changed')
     .argument('[app]', `${APP_HELP}; it may be a destroyed app (default: all apps)`)
     .option(
       '--limit <n>',
-      'show this many of the newest operations, at most 1000 (default: 20)',
+      'show this many of the newest entries, at most 1000 (default: 20)',
       parsePositiveIntegerOption,
     )
+    .option('--by <user>', "show only this user's entries")
+    .option('--since <time>', 'show only entries since this time or age, such as 2026-03-01 or 30d')
+    .option('--until <time>', 'show only entries up to this time or age')
     .addHelpText('after', help)
-    .action(async (app = '', { limit = 0 }: { limit?: number }, command: Command) => {
-      await callAndPrint(command, clusterMethods.History, { app, limit }, historyText, {
+    .action(async (app = '', filter: Omit<HistoryRequest, 'app'>, command: Command) => {
+      await callAndPrint(command, clusterMethods.History, { ...filter, app, withAudit: true }, historyText, {
         lookup: { fallback: appsInHistory },
       });
     });
@@ -35,15 +42,15 @@ export function historyCommand(): Command {
 const TITLES = ['ENDED', 'APP', 'WHAT', 'NODES', 'COMMIT', 'BY', 'TOOK', 'OUTCOME'];
 
 /**
- * Returns the table. Below each row are its error, its output, and a note if it removed the slave.
+ * Returns the table. Below each row are its differences, its error, its output, and a note if it removed the slave.
  */
 export function historyText({ operations, problems: unreadable }: HistoryReply): string {
   const cells = operations.map((each) => [
     formatUtcTime(each.ended),
-    each.app,
+    each.app || '-',
     describePastOperation(each),
     nodesCell(each),
-    each.commit.slice(0, 10) || '-',
+    each.gitCommit.slice(0, 10) || '-',
     each.by || '?',
     formatDuration(each.ended - each.begun),
     describePastOutcome(each),
@@ -52,7 +59,12 @@ export function historyText({ operations, problems: unreadable }: HistoryReply):
   const lines = rows.flatMap((row, index) => {
     const each = operations[index];
     const notes = each
-      ? [each.errorMessage, each.output.trim(), slaveRemovalNote(each)].filter((note) => note !== '')
+      ? [
+          ...each.changes.map(settingChangeText),
+          each.errorMessage,
+          each.output.trim(),
+          slaveRemovalNote(each),
+        ].filter((note) => note !== '')
       : [];
     return [row, ...notes.map(indentMessage)];
   });
@@ -61,12 +73,14 @@ export function historyText({ operations, problems: unreadable }: HistoryReply):
 
 export function describePastOperation({
   operation,
+  action,
   takeover,
   source,
   fromMaster,
   toMaster,
 }: PastOperation): string {
   if (takeover) return 'takeover';
+  if (action) return action;
   if (source !== '') return `${operation} from ${source}`;
   const isMove = fromMaster !== '' && toMaster !== '' && fromMaster !== toMaster;
   return operation === 'deploy' && isMove ? 'move' : operation;

@@ -2,6 +2,8 @@ import { homedir } from 'node:os';
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { TenantLimits } from '../../access/people.ts';
+import { parseSettingChanges, withReleaseChanges } from '../../app/description/apply.ts';
+import { restrictedSitesIn } from '../../app/description/protect-row.ts';
 import { projectOf } from '../../app/identity.ts';
 import { parseProtectedSite } from '../../app/protection.ts';
 import { changeSettings, settingsOfReply, withDefaultDomain } from '../../app/settings/change.ts';
@@ -53,8 +55,10 @@ export async function analyzeDirectory(
   signal: AbortSignal,
 ): Promise<DirectoryAnalysis> {
   const { root, flags } = source;
-  const current = app.stored && settingsOfReply(app.stored);
-  const requested = { ...routeAndPathChangesOf(flags), project: selectProject(flags, app.stored?.project) };
+  const flagged = routeAndPathChangesOf(flags);
+  const set = parseSettingChanges(flagged.settings);
+  const current = await withReleaseChanges(app.name, app.stored && settingsOfReply(app.stored), set);
+  const requested = { ...flagged, project: selectProject(flags, current) };
   const variables = await readLocalVariables(root, changeSettings(current, requested), flags, signal);
 
   const analyze = async (changes: DirectoryAnalysis['changes']): Promise<DirectoryAnalysis> => {
@@ -71,6 +75,7 @@ export async function analyzeDirectory(
     const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
     const protectedSites = [
       ...(app.stored?.protectedSites ?? []),
+      ...restrictedSitesIn(set.protect),
       ...(changes.protect ?? []).map((site) => parseProtectedSite(site)),
     ];
     const release = {

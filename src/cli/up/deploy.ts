@@ -55,7 +55,7 @@ export async function deployWithSettings(
   options: UpDeployOptions,
 ): Promise<boolean> {
   const { stored, yes, plan, planned, start } = options;
-  await assertPeerSupported(session);
+  await assertPeerSupported(session, changes);
   if (options.rehearse) {
     const request = { ...changes, acceptDefaults: yes ?? false, wait: options.wait ?? false };
     const tested = await rehearseAndConfirm(session, clusterMethods.Up, request, options);

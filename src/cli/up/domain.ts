@@ -6,9 +6,9 @@ import { sanitizeLine } from '../output.ts';
 import { addSettingChangeFlags, addUpOperationFlags, runSettingsChange } from './change.ts';
 import { domainCheckCommand } from './domain-check.ts';
 import { domainListCommand } from './domain-list.ts';
-import { DOMAIN_SYNTAX } from './flags.ts';
+import { addLabelFlags, DOMAIN_SYNTAX } from './flags.ts';
 import { protectCommand, unprotectCommand } from './protect.ts';
-import { addLabelFlags, type LabelFlags, labelChangesOf } from './proxy-labels.ts';
+import { type LabelFlags, labelChangesOf } from './proxy-labels.ts';
 
 const help = `
 Adding or removing a domain deploys the app's running commit. It creates a

@@ -1,6 +1,7 @@
-import { type Command, InvalidArgumentError } from 'commander';
-import { collectRepeatedOption, replicaOption } from '../options.ts';
-import { addLabelFlags, type LabelFlags } from './proxy-labels.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { APP_SETTINGS, type SettingKey } from '../../app/description/table.ts';
+import { collectRepeatedOption, openOption, replicaOption } from '../options.ts';
+import type { LabelFlags } from './proxy-labels.ts';
 
 export interface PathFlags {
   data?: string[];
@@ -33,79 +34,57 @@ export interface SettingsFlags extends PathFlags, PortFlags, VariableFlags, Proj
   startFirst?: string[];
 }
 
-const SETTINGS_FLAGS = [
-  'name',
-  'domain',
-  'protect',
-  'protectFrom',
-  'ignoreLabel',
-  'open',
-  'startFirst',
-  'data',
-  'hostPath',
-  'cache',
-  'releasePath',
-  'unpublish',
-  'publish',
-  'path',
-  'file',
-  'profile',
-  'env',
-  'envFile',
-  'generate',
-] as const satisfies readonly (keyof SettingsFlags)[];
-
 export const hasSettingsFlag = (flags: SettingsFlags): boolean =>
-  SETTINGS_FLAGS.some((name) => flags[name] !== undefined);
+  addSettingsFlags(new Command()).options.some(
+    (option) => Object(flags)[option.attributeName()] !== undefined,
+  );
+
+/** Returns the option of `covey up` for a setting. It is repeatable if its help says so. */
+export function settingOption(key: SettingKey): Option {
+  const [flags = '', help = ''] = APP_SETTINGS[key].flag ?? [];
+  const option = new Option(flags, help);
+  return help.endsWith('(repeatable)') ? option.argParser(collectRepeatedOption) : option;
+}
+
+const addSettingOptions = (command: Command, ...keys: SettingKey[]): Command =>
+  keys.reduce((each, key) => each.addOption(settingOption(key)), command);
 
 export const DOMAIN_SYNTAX = 'HOST[/PATH][=SERVICE:PORT]';
 
 export function addSettingsFlags(command: Command): Command {
   command.option('--name <name>', "name the app (default: `x-covey.name`, or the directory's name)");
-  return addVariableFlags(addProjectFlags(addRouteAndPathFlags(command))).option(
-    '--start-first <service>',
-    'start a new container of this service before the old one stops; "" for none (repeatable)',
-    collectRepeatedOption,
-  );
-}
-
-/** Adds the flags for domains, ports and paths. */
-export function addRouteAndPathFlags(command: Command): Command {
-  const collect = collectRepeatedOption;
-  return addLabelFlags(command)
-    .option('--domain <domain>', `serve the app at ${DOMAIN_SYNTAX} (repeatable)`, collect)
-    .option('--data <path>', 'store this mounted path in a replicated volume (repeatable)', collect)
-    .option('--cache <path>', 'do not replicate or back up this volume or path (repeatable)', collect)
-    .option('--host-path <path>', 'leave this mounted path on the node, unprotected (repeatable)', collect)
-    .option('--release-path <path>', 'replace this mounted path with each deploy (repeatable)', collect)
-    .option('--unpublish <port>', 'close this published port (repeatable)', collectPort)
-    .option('--publish <port>', 'open this closed port on purpose (repeatable)', collectPort);
-}
-
-function addProjectFlags(command: Command): Command {
-  return command
+  return addSettingOptions(
+    addRouteAndPathFlags(command),
+    'path',
+    'files',
+    'profiles',
+    'variables',
+    'start-first',
+  )
+    .option('--env-file <file>', 'set the variables of this file (repeatable)', collectRepeatedOption)
     .option(
-      '--path <dir>',
-      'use the compose project in this subdirectory of the source (default: that of the first `--file`)',
-    )
-    .option('-f, --file <file>', 'use this compose file (repeatable)', collectRepeatedOption)
-    .option(
-      '--profile <name>',
-      'enable this compose profile; "" for none (repeatable)',
+      '--generate <name>',
+      'set a variable to a random value, unless it has one (repeatable)',
       collectRepeatedOption,
     );
 }
 
-function addVariableFlags(command: Command): Command {
-  const collect = collectRepeatedOption;
-  return command
+/** Adds the flags that protect or open sites and ports, or ignore the proxy labels that covey cannot apply. */
+export function addLabelFlags(command: Command): Command {
+  return addSettingOptions(command, 'protect', 'ignore-labels')
     .option(
-      '-e, --env <name[=value]>',
-      "set NAME or SERVICE:NAME, by default to the shell's value (repeatable)",
-      collect,
+      '--protect-from <address>',
+      'admit only this address, network or address list to the sites or ports of `--protect` (repeatable)',
+      collectRepeatedOption,
     )
-    .option('--env-file <file>', 'set the variables of this file (repeatable)', collect)
-    .option('--generate <name>', 'set a variable to a random value, unless it has one (repeatable)', collect);
+    .addOption(openOption());
+}
+
+/** Adds the flags for domains, ports and paths. */
+export function addRouteAndPathFlags(command: Command): Command {
+  return addSettingOptions(addLabelFlags(command), 'domains', 'data', 'cache', 'host-paths', 'release-paths')
+    .addOption(settingOption('unpublish').argParser(collectPort))
+    .option('--publish <port>', 'open this closed port on purpose (repeatable)', collectPort);
 }
 
 function collectPort(text: string, previous: number[] | undefined): number[] {
@@ -116,13 +95,10 @@ function collectPort(text: string, previous: number[] | undefined): number[] {
 
 /** Adds the flags that choose an app's nodes and its failover. */
 export function addProtectionFlags(command: Command): Command {
-  return command
-    .option('--master <node>', 'run the app on this node (default: chosen by covey)')
-    .addOption(
-      replicaOption('--replica <node>', 'replicate the data to this node (default: chosen by covey)'),
-    )
+  return addSettingOptions(command, 'master')
+    .addOption(replicaOption('--replica <node>', settingOption('replica').description))
     .addOption(replicaOption('--no-replica', 'run the app without a replica'))
-    .option('--failover', 'fail over automatically if the master is lost (default for a new app)')
+    .addOption(settingOption('failover'))
     .option(
       '--no-failover',
       'fail over only on request, so that the app also runs while its master is cut off',

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
 import { otherAppError } from '../../access/deploy-token.ts';
-import { declaredSettings } from '../../app/settings/extension.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
@@ -80,7 +79,7 @@ export async function upFromDirectory(
     // The directories of a replaced project must not replace this one in turn.
     const origins = withOrigin(origin, difference === undefined ? storedOriginsOf(stored) : []);
 
-    const placement = placementRequestOf(flags, stored ? {} : declaredSettings(source.extension));
+    const placement = placementRequestOf(flags, stored ? {} : source.extension);
     const { upload, acceptedUploadWarnings } = await uploadSource(session, { prepared, target, placement });
     if (target.existing && !session.json) {
       const project = { app: target.existing.app, root, config: analysis.config };

@@ -1,11 +1,9 @@
-import type { Command } from 'commander';
 import { parseClientAddresses } from '../../app/client-addresses.ts';
 import { parseEntranceNames } from '../../app/entrances/names.ts';
 import { assertProtectFlagsComplete, parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { listApps } from '../names/resolve.ts';
-import { collectRepeatedOption, openOption } from '../options.ts';
 import { print } from '../output.ts';
 import type { CliSession } from '../session.ts';
 import { printSiteLogin, protectedTargetOf } from './site-access.ts';
@@ -15,23 +13,6 @@ export interface LabelFlags {
   protectFrom?: string[];
   ignoreLabel?: string[];
   open?: string[];
-}
-
-/** Adds the flags that protect or open sites and ports, or ignore the proxy labels that covey cannot apply. */
-export function addLabelFlags(command: Command): Command {
-  return command
-    .option('--protect <site>', "require covey's sign-in at HOST[/PATH] (repeatable)", collectRepeatedOption)
-    .option(
-      '--protect-from <address>',
-      'admit only this address, network or address list to the sites or ports of `--protect` (repeatable)',
-      collectRepeatedOption,
-    )
-    .option(
-      '--ignore-label <name>',
-      'serve the sites without this proxy label; "" for none (repeatable)',
-      collectRepeatedOption,
-    )
-    .addOption(openOption());
 }
 
 /** Returns the fields of an `Up` request for these flags. Errors: `invalid`. */

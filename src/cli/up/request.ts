@@ -1,3 +1,4 @@
+import { parseSettingChanges } from '../../app/description/apply.ts';
 import type { PathUse } from '../../app/settings/settings.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { PathFlags, PortFlags } from './flags.ts';
@@ -14,6 +15,7 @@ export interface RouteAndPathChanges {
   ignoreLabels?: string[];
   open?: string[];
   startFirst?: string[];
+  settings?: string;
 }
 
 const PATH_FLAGS = [
@@ -25,7 +27,7 @@ const PATH_FLAGS = [
 
 /** @throws CoveyError `invalid` if two flags contradict each other */
 export function routeAndPathChangesOf(
-  flags: PathFlags & PortFlags & LabelFlags & { domain?: string[]; startFirst?: string[] },
+  flags: PathFlags & PortFlags & LabelFlags & { domain?: string[]; startFirst?: string[]; set?: string[] },
 ): RouteAndPathChanges {
   const { domain: addDomains = [], unpublish = [], publish = [] } = flags;
   const choices = PATH_FLAGS.flatMap(({ key, flag, use }) =>
@@ -44,7 +46,20 @@ export function routeAndPathChangesOf(
     publish,
     ...labelChangesOf(flags),
     ...(flags.startFirst && { startFirst: flags.startFirst }),
+    ...(flags.set && { settings: settingsFieldOf(flags.set) }),
   };
+}
+
+/** Returns the `settings` of a request for arguments of the form KEY=VALUE. Errors: `invalid`. */
+export function settingsFieldOf(assignments: readonly string[]): string {
+  const parsed = assignments.map((assignment) => {
+    const [, key, value] = /^([\w-]+)=(.*)$/s.exec(assignment) ?? [];
+    if (key !== undefined) return parseSettingChanges(`${key}:\n${value?.replace(/^/gm, '  ')}`);
+    throw new CoveyError('invalid', 'A setting must have the form KEY=VALUE.', {
+      hint: 'An example is `durable=true`.',
+    });
+  });
+  return JSON.stringify(Object.assign({}, ...parsed));
 }
 
 const contradiction = (one: string, other: string): CoveyError =>

@@ -21,7 +21,7 @@ import {
 /** A directory to deploy, with the flags of the command. */
 export interface DirectoryToDeploy extends SourceDirectory {
   /** `path` is relative to the root, and each file is relative to `path` or else the root. */
-  flags: SettingsFlags & { yes?: boolean };
+  flags: SettingsFlags & { yes?: boolean; set?: string[] };
   extension: CoveyExtension;
 }
 

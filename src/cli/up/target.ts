@@ -1,3 +1,4 @@
+import type { CoveyExtension } from '../../app/settings/extension.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
@@ -140,16 +141,17 @@ export async function confirmReplacement(
   return false;
 }
 
-/** Returns the placement fields of a request. `defaults` apply if no flag replaces them. */
+/** Returns the placement fields of a request. `declared` applies if no flag replaces them. */
 export function placementRequestOf(
   { master, slave, failover, durable }: Pick<UpFlags, 'master' | 'slave' | 'failover' | 'durable'>,
-  defaults: { master?: string; slave?: string } = {},
+  declared: Pick<CoveyExtension, 'master' | 'replica' | 'slave'> = {},
 ): Pick<UpRequest, 'master' | 'slave' | 'noSlave' | 'failover' | 'durable'> {
-  const unlessUsed = (node: string | undefined) => (node === master || node === slave ? undefined : node);
+  const unlessUsed = <Node>(node: Node) => (node === master || node === slave ? undefined : node);
+  const replica = slave ?? unlessUsed(declared.replica ?? declared.slave) ?? '';
   return {
-    master: master ?? unlessUsed(defaults.master) ?? '',
-    slave: slave === false ? '' : (slave ?? unlessUsed(defaults.slave) ?? ''),
-    noSlave: slave === false,
+    master: master ?? unlessUsed(declared.master) ?? '',
+    slave: replica || '',
+    noSlave: replica === false,
     failover: switchOf(failover),
     durable: switchOf(durable),
   };

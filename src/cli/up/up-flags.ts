@@ -8,6 +8,7 @@ export interface UpFlags extends SettingsFlags, UpOperationFlags {
   slave?: string | false;
   failover?: boolean;
   durable?: boolean;
+  set?: string[];
   share?: string[];
   update?: boolean;
   forceRecreate?: boolean;

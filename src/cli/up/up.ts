@@ -3,7 +3,7 @@ import { CATALOG_PREFIX } from '../../lib/catalog.ts';
 import { addRehearsalFlags } from '../apps/rehearsal.ts';
 import { collectRepeatedOption, SHARE_HELP } from '../options.ts';
 import { addUpOperationFlags } from './change.ts';
-import { addProtectionFlags, addSettingsFlags } from './flags.ts';
+import { addProtectionFlags, addSettingsFlags, settingOption } from './flags.ts';
 import type { UpFlags } from './up-flags.ts';
 
 const help = `
@@ -42,13 +42,15 @@ export function upCommand(): Command {
       '[dir]',
       'directory of the project, URL of a git repository, or catalog:[CATALOG/]NAME (default: the current directory)',
     );
-  addSettingsFlags(command).option(
-    '--branch <name>',
-    "deploy this branch or tag of the URL (default: the repository's default branch)",
-  );
+  addSettingsFlags(command).addOption(settingOption('branch'));
   addProtectionFlags(command)
-    .option('--durable', 'confirm a writing request only after the replica has its data')
+    .addOption(settingOption('durable'))
     .option('--no-durable', 'confirm writing requests at once (default for a new app)')
+    .option(
+      '--set <key=value>',
+      'change any setting, as `covey app set` does (repeatable)',
+      collectRepeatedOption,
+    )
     .option('--share <volume>', SHARE_HELP, collectRepeatedOption)
     .option('--force-recreate', 'replace all services, including those that are unchanged')
     .option('--update', 'run update.sh in the root of the source before starting the app')

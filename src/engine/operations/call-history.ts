@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type PastOperation, withOperation } from '../../app/history.ts';
 import { APP_PREFIX } from '../../app/keys.ts';
+import { parseRecord } from '../../app/record.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -24,6 +25,8 @@ export interface AppCall {
   summary?: string | undefined;
   /** The thrown value, if the call failed. Quoted program output is not stored. */
   error?: unknown;
+  /** If set, the call is recorded only if this tenant owns the app. */
+  owner?: string | undefined;
 }
 
 interface CallHistoryDeps extends Pick<ClusterContext, 'node' | 'logger'> {
@@ -36,13 +39,12 @@ const RECORD_READ_TIMEOUT_MS = 3_000;
 const lockHistory = createKeyedLock();
 
 /**
- * Adds a light entry to an app's history, which never displaces an operation. Does nothing if the
+ * Adds a light entry to an app's history, which never displaces an operation. Returns false if the
  * app has no record, for example after a destroy or a rename. Never rejects.
  */
-export async function recordAppCall(deps: CallHistoryDeps, call: AppCall): Promise<void> {
-  const { app } = call;
+export async function recordAppCall(deps: CallHistoryDeps, call: AppCall): Promise<boolean> {
   const entry = toLightEntry(call, deps.node);
-  await lockHistory(app, () => writeLightEntry(deps, app, entry));
+  return await lockHistory(call.app, () => writeLightEntry(deps, call, entry));
 }
 
 /** Returns the history entry of a call that `node` has just handled. */
@@ -68,15 +70,17 @@ export function toLightEntry(
 
 async function writeLightEntry(
   { kv, logger }: CallHistoryDeps,
-  app: string,
+  { app, owner }: AppCall,
   entry: PastOperation,
-): Promise<void> {
+): Promise<boolean> {
   try {
     const signal = AbortSignal.timeout(RECORD_READ_TIMEOUT_MS);
-    if ((await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true })) === undefined) return;
+    const found = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
+    if (!found || (owner !== undefined && parseRecord(app, found.value).owner !== owner)) return false;
   } catch (thrown) {
     logger.warn({ app }, `Cannot add the call to the history: ${asCoveyError(thrown).message}`);
-    return;
+    return false;
   }
   await updateHistory({ kv, logger, app }, (history) => withOperation(history, entry));
+  return true;
 }

@@ -1,4 +1,5 @@
 import { withMergeTime } from '../../app/databases/conversions.ts';
+import type { AppState } from '../../app/description/row.ts';
 import { destroyedRecordKey, isKeptAfterDestroy } from '../../app/destroyed-record.ts';
 import type { AccessChange } from '../../app/entrances/change.ts';
 import { formerNamesEntries } from '../../app/former-names.ts';
@@ -38,6 +39,10 @@ export interface RecordUpdate {
   record: AppRecord;
   /** The basis of the access check. If absent, the record is compared with the app's current one. */
   access?: AccessChange;
+  /** The basis of the plan's changes to settings. If absent, only the records are compared. */
+  states?: { before: AppState | undefined; after: AppState } | undefined;
+  /** Returns the writes of the app's other keys, for the record that is committed. */
+  writes?: ((record: AppRecord, signal: AbortSignal) => Promise<KvOp[]>) | undefined;
   /** Absent if the app keeps its release. */
   release?: NewRelease;
   /** Set to store the anonymous volumes that the new containers have. */
@@ -82,11 +87,13 @@ interface CommitInput {
   existing: ExistingRecord | undefined;
   /** The last revision of a destroyed app of the same name. */
   destroyed?: number;
+  /** The time of the commit, in Unix milliseconds. */
+  now?: number;
 }
 
 /** Returns the writes that commit a change. They fail if the record is no longer `existing`. */
 export function commitWrites(
-  { app, change, existing, destroyed }: CommitInput,
+  { app, change, existing, destroyed, now = Date.now() }: CommitInput,
   results: StepResults,
   appKeyPrefixes: readonly string[],
 ): KvOp[] {
@@ -98,9 +105,9 @@ export function commitWrites(
   const next = {
     ...change.record,
     ...(change.unnamed && { unnamed: findUnnamedVolumes(change.unnamed, results).all }),
-    ...(change.extended?.length && withMergeTime(change.record, change.extended, Date.now())),
-    ...(!existing && { created_at: Date.now() }),
-    revision: nextRevision(Date.now(), record, destroyed),
+    ...(change.extended?.length && withMergeTime(change.record, change.extended, now)),
+    ...(!existing && { created_at: now }),
+    revision: nextRevision(now, record, destroyed),
   };
   if (change.rename) {
     const { to } = change.rename;

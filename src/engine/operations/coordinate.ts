@@ -59,7 +59,8 @@ export interface CoordinatedOperation {
  */
 export function createCoordinator(deps: EngineContext, context: CoordinatedOperation) {
   const { app, lock, existing, change, performer, journal } = context;
-  const { quota, rename } = recordUpdateOf(change) ?? {};
+  const update = recordUpdateOf(change);
+  const { quota, rename } = update ?? {};
   const committedName = rename?.to ?? app;
   const key = `${APP_PREFIX}${committedName}`;
   let generation = context.generation ?? NO_RECORD_GENERATION;
@@ -74,7 +75,14 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
     const movedKeys = (await rename?.writes(signal)) ?? [];
-    const writes = [...commitWrites(context, results, deps.appKeyPrefixes()), ...movedKeys];
+    const now = Date.now();
+    const ownKeys =
+      (await update?.writes?.({ ...update.record, ...(!existing && { created_at: now }) }, signal)) ?? [];
+    const writes = [
+      ...commitWrites({ ...context, now }, results, deps.appKeyPrefixes()),
+      ...movedKeys,
+      ...ownKeys,
+    ];
     const holdWrites = hold.endOps(change === 'unchanged' ? 'returned' : 'open');
     let committedIndex: number | undefined;
     try {

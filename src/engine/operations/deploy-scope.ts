@@ -6,6 +6,7 @@ import {
   otherAppError,
 } from '../../access/deploy-token.ts';
 import { dataRisksOf } from '../../app/changes/data-risks.ts';
+import { SETTING_ROWS } from '../../app/description/table.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
 import { type ExistingRecord, loadRecord } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
@@ -64,6 +65,11 @@ function forbiddenChangeOf(old: AppRecord, next: AppRecord): string | undefined 
   if (added.length > 0) return `add site addresses (${added.join(', ')})`;
   // Automatic deploys create previews, and would continue after the token is revoked.
   if (next.follow && !isDeepStrictEqual(next.follow, old.follow)) return 'change `x-covey.follow`';
+  const merged = SETTING_ROWS.find(
+    ({ key, compose }) =>
+      compose === 'merged' && !isDeepStrictEqual(old.declared?.[key], next.declared?.[key]),
+  );
+  if (merged) return `change \`x-covey.${merged.key}\``;
   if (!isDeepStrictEqual(next.takeover ?? null, old.takeover ?? null)) return 'change `x-covey.takeover`';
   if (!isDeepStrictEqual(protectionOf(old, old.volumes), protectionOf(next, old.volumes)))
     return 'change the schedules, retention or exclusions of snapshots and backups';

@@ -3,7 +3,9 @@ import {
   type OperationDraft,
   outdatedHistories,
   type PastOperation,
+  parseHistory,
   parseOperations,
+  type StoredHistory,
   withOperation,
 } from '../../app/history.ts';
 import { APP_PREFIX, LAST_KNOWN_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
@@ -17,6 +19,7 @@ import { retry } from '../../lib/retry.ts';
 import { timeoutSignal } from '../../lib/timeout.ts';
 import { type Journal, lockLostError, newJournalEntry, openJournal } from '../journal.ts';
 import type { Plan } from '../plan.ts';
+import { archiveEntries, removePages } from './history-pages.ts';
 import type { OperationRequest } from './request.ts';
 
 /**
@@ -32,8 +35,8 @@ import type { OperationRequest } from './request.ts';
 export interface OperationLog {
   /** The progress of the operation, step by step. */
   journal: Journal;
-  /** Records the plan, and the app's placement before and after the operation. */
-  plan(plan: Plan, placement: Pick<OperationDraft, 'from' | 'to' | 'commit'>): void;
+  /** Records the plan, and what it changes. */
+  plan(plan: Plan, effects: Omit<OperationDraft, 'operation' | 'by' | 'begun'>): void;
   /** Records the commit, how long requests were held until then, and how long the startup took. */
   committed(generation: number, heldMs: number | undefined, startupMs?: number): void;
   /**
@@ -67,6 +70,7 @@ export function openOperationLog(
     operation: request.isRehearsal ? 'rehearse' : historyKind,
     by,
     begun,
+    ...(request.action && { action: request.action }),
     ...(isTakeover && { takeover: true }),
     ...(source !== undefined && { source }),
   };
@@ -87,9 +91,9 @@ export function openOperationLog(
     );
   return {
     journal,
-    plan: (plan, placement) => {
+    plan: (plan, effects) => {
       isPlanned = true;
-      draft = { ...draft, ...placement };
+      draft = { ...draft, ...effects };
       journal.plan(plan, draft);
     },
     committed: (generation, heldMs, startupMs) => {
@@ -275,20 +279,33 @@ export async function writeHistory(
   change: (history: readonly PastOperation[]) => PastOperation[],
 ): Promise<boolean> {
   const signal = timeoutSignal(HISTORY_TIMEOUT_MS);
-  const update = (entry: KvEntry | undefined) =>
-    formatOperations(change(entry ? parseHistoryOrEmpty(key, entry.value, logger) : []));
+  const update = async (entry: KvEntry | undefined) => {
+    const before = parseHistoryOrEmpty(entry, logger);
+    const next = change(before.operations);
+    // Recovery and the readiness checks read the recent entries, so those are written in any case.
+    const pages = await archiveEntries(kv, before, next, timeoutSignal(HISTORY_TIMEOUT_MS / 2)).catch(
+      (thrown) => {
+        logger.warn(
+          { app },
+          `Cannot retain the older entries of the history: ${asCoveyError(thrown).message}`,
+        );
+        return before.pages;
+      },
+    );
+    return formatOperations(next, pages);
+  };
   const options = { signal, others: guard && [guard], rejectedError: () => lockLostError(app) };
   return (await updateKey(kv, key, update, options)) === undefined;
 }
 
 /** Parses a history. An unreadable one is logged and replaced with an empty one. */
-function parseHistoryOrEmpty(key: string, value: string, logger: Logger): PastOperation[] {
+function parseHistoryOrEmpty(entry: KvEntry | undefined, logger: Logger): StoredHistory {
   try {
-    return parseOperations(key, value);
+    if (entry) return parseHistory(entry.key, entry.value);
   } catch (thrown) {
     logger.warn(`${asCoveyError(thrown).message} A new history is started.`);
-    return [];
   }
+  return { operations: [], pages: [] };
 }
 
 /**
@@ -299,14 +316,16 @@ function parseHistoryOrEmpty(key: string, value: string, logger: Logger): PastOp
 export async function removeOldHistories({ kv, logger }: { kv: Kv; logger: Logger }): Promise<void> {
   const signal = timeoutSignal(HISTORY_TIMEOUT_MS);
   try {
-    const histories = (await kv.list(OPERATIONS_PREFIX, { signal })).map(({ key, modifyIndex }) => ({
-      app: key.slice(OPERATIONS_PREFIX.length),
-      index: modifyIndex,
+    const histories = (await kv.list(OPERATIONS_PREFIX, { signal })).map((entry) => ({
+      app: entry.key.slice(OPERATIONS_PREFIX.length),
+      index: entry.modifyIndex,
+      entry,
     }));
     const records = await kv.list(APP_PREFIX, { signal, consistent: true });
     const apps = new Set(records.map(({ key }) => key.slice(APP_PREFIX.length)));
-    for (const { app, index } of outdatedHistories(histories, apps))
-      await kv.remove(`${OPERATIONS_PREFIX}${app}`, index, signal);
+    for (const { entry, index } of outdatedHistories(histories, apps))
+      if (await kv.remove(entry.key, index, signal))
+        await removePages(kv, parseHistoryOrEmpty(entry, logger).pages, signal);
     // Keep `covey/known/APP` while the app has a record or a history, since a node with an outdated
     // record may still return.
     const retained = new Set([...apps, ...histories.map(({ app }) => app)]);

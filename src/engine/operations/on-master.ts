@@ -32,15 +32,22 @@ export interface MasterPlanInput extends VolumePlanInput {
  */
 export function operateOnMaster(
   deps: EngineContext,
-  request: { app: string; kind: OperationName; wait: boolean; planOnly: boolean; alsoHeld?: string[] },
+  request: {
+    app: string;
+    kind: OperationName;
+    action?: string;
+    wait: boolean;
+    planOnly: boolean;
+    alsoHeld?: string[];
+  },
   call: CallContext,
   plan: (input: MasterPlanInput) => Plan | Promise<Plan>,
 ): AsyncGenerator<Progress> {
   return streamMessages(async (emit) => {
-    const { kind, alsoHeld } = request;
+    const { kind, action, alsoHeld } = request;
     const { name } = findApp(await loadRecords(deps.kv, call.signal), request.app);
     const baseRequest = commonRequestFields(call, request, emit);
-    await runOperation(deps, { ...baseRequest, app: name, kind }, (operation) =>
+    await runOperation(deps, { ...baseRequest, app: name, kind, action }, (operation) =>
       planOnMaster(deps, operation, plan, alsoHeld),
     );
   });

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Tenant } from '../../access/people.ts';
-import type { OperationDraft } from '../../app/history.ts';
-import type { AppRecord } from '../../app/record.ts';
+import { withIntendedNodes } from '../../app/intended-nodes.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Lock } from '../../consul/lock.ts';
@@ -24,6 +23,7 @@ import { conversionConsentError } from './conversion-consent.ts';
 import { createCoordinator } from './coordinate.ts';
 import { dataRiskError } from './data-risk-error.ts';
 import { assertInDeployScope, deployScopeError } from './deploy-scope.ts';
+import { changesOfUpdate, historyDetailsOf, placementOf } from './effects.ts';
 import { loadDestroyedRevision, restoreKnownRecord } from './known-record.ts';
 import { linkWarnings } from './link-warnings.ts';
 import { acquireOperationLocks, type OperationLocks } from './locks.ts';
@@ -185,10 +185,12 @@ async function runWithLocks(
       forget: (node, title, action) => undoPrepared(step(node, title, action)),
       repeated: (deployId, generation) =>
         emit({ outcome: { app, deployId, generation, elapsedMs: 0, silentNodes: [], snapshots: [] } }),
-      execute: async (plan, existing, change, deployId) => {
+      execute: async (plan, existing, requested, deployId) => {
+        const change = withNodeHistory(request, existing, requested);
         const placement = placementOf(existing, change);
         const update = recordUpdateOf(change);
         const view = ifAvailable(deps.memory.view);
+        const changes = changesOfUpdate(app, existing, update, view);
         const access = update && checkAccess(request, existing?.record, update, view);
         const { accepted, open } = splitAcceptedWarnings(
           [...plan.warnings, ...linkWarnings(plan, update?.record, view)],
@@ -203,9 +205,16 @@ async function runWithLocks(
           for (const prepared of journal.prepared()) await undoPrepared(prepared);
           throw refusal;
         }
-        emitPlan(emit, { ...plan, warnings: open, ...(access && { entrances: access.entrances }) }, accepted);
+        emitPlan(
+          emit,
+          { ...plan, changes, warnings: open, ...(access && { entrances: access.entrances }) },
+          accepted,
+        );
         if (dryRun) return;
-        log.plan(plan, placement);
+        log.plan(plan, {
+          ...placement,
+          ...historyDetailsOf(request, existing?.record, update?.record, changes),
+        });
         const unlock = async () => source?.lock.release();
         const commitInput = { app, requestId, lock, existing, change, destroyed };
         const { claims, unnamed, rename } = update ?? {};
@@ -278,22 +287,15 @@ export function runAutomaticOperation(
   return runOperation(deps, { ...request, ...defaults }, body);
 }
 
-/**
- * Returns the app's placement before and after the operation, or nothing if the record is
- * unchanged.
- */
-function placementOf(
+/** A failover and the rebuild of a replica do not change the nodes that a user has chosen. */
+function withNodeHistory(
+  { isTakeover, caller }: OperationRequest,
   existing: ExistingRecord | undefined,
   change: RecordChange,
-): Pick<OperationDraft, 'from' | 'to' | 'commit'> {
-  if (change === 'unchanged') return {};
-  const nodesOf = ({ master, slave }: AppRecord) => ({ master, slave });
-  const commit = change?.record.commit;
-  return {
-    ...(existing && { from: nodesOf(existing.record) }),
-    ...(change && { to: nodesOf(change.record) }),
-    ...(commit !== undefined && { commit }),
-  };
+): RecordChange {
+  const update = recordUpdateOf(change);
+  if (!update || !existing) return change;
+  return { ...update, record: withIntendedNodes(existing.record, update.record, isTakeover || !caller) };
 }
 
 /** Returns the previous slave if the app no longer has one, otherwise an empty string. */

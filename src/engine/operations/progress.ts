@@ -50,6 +50,7 @@ export const emitPlan = (emit: EmitProgress, plan: Plan, accepted: readonly Prob
         },
       }),
       services: [...(plan.services ?? [])],
+      ...(plan.changes?.length && { changes: [...plan.changes] }),
       ...(plan.restoresData && { restoresData: true }),
       ...(plan.entrances && { entrances: planEntrancesMessageOf(plan.entrances) }),
       steps: plan.steps.map(({ id, node, title, afterCommit }) => ({ id, node, title, afterCommit })),

@@ -16,6 +16,8 @@ export interface OperationRequest {
   /** Other apps that must not change during the operation. Their locks are held too. */
   alongside?: readonly string[];
   kind: OperationName | 'replica' | 'recover' | 'leave' | 'follow';
+  /** The history's name for the operation, if `kind` is too general. */
+  action?: string | undefined;
   requestId: string;
   /** The requester, for the history: the caller's name, or the name of this node. */
   by: string;

@@ -29,8 +29,13 @@ interface Cutover {
  * them.
  */
 export function addHold(steps: PlanBuilder, cutover: Cutover): void {
-  if (!canHold(cutover)) return;
   const { project, old, next } = cutover;
+  if (!canHold(cutover)) {
+    // A stopped app gets its hold when it starts.
+    if (addsLinks(old, next) && old.master === next.master && !isAppStopped(old))
+      addStartupHold(steps, { ...cutover, record: next, existing: { record: old } });
+    return;
+  }
   const { master: from } = old;
   const { master: to } = next;
   const longer = Math.min(MAX_EXTRA_HOLD_S, Math.ceil(cutover.survey.slowStop ?? 0));
@@ -40,7 +45,7 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
     to,
     ...(longer > 0 && { longer }),
     ...(appModelOf(old).managesTraffic && { running: { project, sites } }),
-    ...(needsNextSites(cutover) && { next: JSON.stringify(next) }),
+    ...((needsNextSites(cutover) || addsLinks(old, next)) && { next: JSON.stringify(next) }),
   } as const;
   const { linked } = cutover.survey;
   if (linked)
@@ -64,15 +69,12 @@ export function addHold(steps: PlanBuilder, cutover: Cutover): void {
  */
 export function addStartupHold(
   steps: PlanBuilder,
-  {
-    existing,
-    record,
-    survey,
-    inMaintenance,
-  }: Pick<DeployBase, 'existing' | 'record' | 'survey' | 'inMaintenance'>,
+  input: Pick<DeployBase, 'record' | 'survey' | 'inMaintenance'> & {
+    existing: { record: AppRecord } | undefined;
+  },
 ): void {
-  // The other nodes learn the links of a new app from its hold, as they learn its sites.
-  const hasNewLinks = !existing && Boolean(record.links?.length) && !record.balanced && !isAppStopped(record);
+  const { existing, record, survey, inMaintenance } = input;
+  const hasNewLinks = addsLinks(existing?.record, record);
   if (existing?.record.balanced || !survey.holds || inMaintenance) return;
   if (!mayCallOwnSites(record) && !hasNewLinks) return;
   const { master } = record;
@@ -84,6 +86,12 @@ export function addStartupHold(
     ...(hasNewLinks && { hasNewLinks }),
   });
 }
+
+/** The nodes learn new links from the app's hold, as they learn its sites. The app may need them in order to start. */
+export const addsLinks = (old: AppRecord | undefined, next: AppRecord): boolean =>
+  (next.links ?? []).some(({ id }) => !old?.links?.some((each) => each.id === id)) &&
+  !next.balanced &&
+  !isAppStopped(next);
 
 const mayCallOwnSites = (record: AppRecord): boolean =>
   appModelOf(record).managesTraffic &&

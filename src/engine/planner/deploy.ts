@@ -7,8 +7,8 @@ import type { DeployInput, DeployNotes } from './deploy-input.ts';
 import { addVolumeImportCheck, assertVolumeDrivers } from './driver-change.ts';
 import {
   addAdmit,
+  addChangedLinks,
   addCleanup,
-  addFirstLinks,
   addLastStateSaving,
   addPrune,
   addSlaveCheck,
@@ -114,7 +114,7 @@ function buildStepTitle(images: DeployInput['images'], imageSource: string | und
 /** Validates the routes, and prepares the links and the volumes. */
 function addPreparation(steps: PlanBuilder, input: DeployInput): void {
   const { identity, record } = input;
-  addFirstLinks(steps, input);
+  addChangedLinks(steps, input);
   steps.add(record.master, 'validate the proxy configuration', {
     kind: 'check',
     name: identity.name,

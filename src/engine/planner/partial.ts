@@ -4,7 +4,7 @@ import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { isServiceStopped } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
-import { addHold } from './cutover.ts';
+import { addHold, addsLinks } from './cutover.ts';
 import type { DeployBase, DeployInput, StopFirstInput } from './deploy-input.ts';
 import { addFileUpdate } from './release-files.ts';
 import { knownGoodServices } from './release-steps.ts';
@@ -51,7 +51,7 @@ export function addPartialDeploy(
 ): ReleaseSources['data'] {
   const { identity, releaseDir, record, release, survey, inMaintenance } = input;
   const { before, changed, kept, startFirst } = partial;
-  const needsHold = mustHoldRequests(partial);
+  const needsHold = mustHoldRequests(partial) || (changed.length > 0 && addsLinks(before.record, record));
   const { name, project } = identity;
   const { master } = record;
   const newVolumes = release.volumes.map(({ full }) => full).filter((full) => !survey.volumes.includes(full));

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { externalVolumes, referencedVolumes } from '../../app/claims.ts';
 import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { upstreamsOf } from '../../app/entrances/upstreams.ts';
@@ -374,12 +375,12 @@ export function knownGoodServices(input: StopFirstInput, newVolumes: readonly st
 }
 
 /** Adds the step that passes the links to the master if no node has a record with them, as in a rename. */
-export function addFirstLinks(
+export function addChangedLinks(
   steps: PlanBuilder,
   { existing, identity, releaseDir, record }: DeployBase,
 ): void {
-  const { links, master } = record;
-  if (existing || !links?.length) return;
+  const [before, links] = [existing?.record.links ?? [], record.links ?? []];
+  if (isDeepStrictEqual(before, links)) return;
   const release = { folder: releaseDir, project: identity.project };
-  steps.add(master, 'prepare the links', { kind: 'links', ...release, links, before: [] });
+  steps.add(record.master, 'prepare the links', { kind: 'links', ...release, links, before });
 }

@@ -9,6 +9,7 @@ import type { StartFirstSwap } from '../../app/release.ts';
 import { isAppStopped, isServiceStopped } from '../../app/stopped.ts';
 import type { ExistingRecord } from '../../cluster/records.ts';
 import type { NodeSurvey } from '../actions/survey.ts';
+import { addsLinks } from './cutover.ts';
 import type { DeployBase, DeployInput, StopFirstInput } from './deploy-input.ts';
 import { volumesToImport } from './driver-change.ts';
 import { namesOf, type ServiceGroups } from './partial.ts';
@@ -63,7 +64,7 @@ export function decideStartFirst(
   compared: ServiceGroups | undefined,
 ): StartFirstDecision {
   const { existing, record, release, survey, inMaintenance } = input;
-  if (!existing) return {};
+  if (!existing || addsLinks(existing.record, record)) return {};
   if (compared) return decideForChangedServices(input, existing, compared);
   const { swap } = release;
   if (!swap || existing.record.master !== record.master || inMaintenance || isAppStopped(record)) return {};

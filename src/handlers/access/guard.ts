@@ -47,6 +47,8 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
 
 export interface GuardDeps extends Pick<ClusterContext, 'kv' | 'memory'> {
   rules: AccessRules;
+  /** Receives each call that is denied. The response does not wait for it. */
+  onRefusal?(name: string, request: unknown, caller: Caller, error: unknown): Promise<void>;
   /** The methods of the Cluster service, as its proto file declares them. */
   methods: Readonly<Record<string, { requestStream: boolean; responseStream: boolean }>>;
 }
@@ -61,6 +63,7 @@ interface FilteredCall {
 }
 
 type CallRule = AccessRule<unknown, unknown>;
+type Admit = (request: unknown, call: CallContext) => Promise<FilteredCall>;
 type UnaryCall = (request: unknown, call: CallContext) => Promise<unknown>;
 type StreamingCall = (request: unknown, call: CallContext) => AsyncIterable<unknown>;
 
@@ -80,32 +83,34 @@ export function guardClusterHandlers(
     if (rule === undefined)
       throw new CoveyError('internal', `No access rule is defined for the call ${name}.`);
     const handler = handlers[call] as unknown as UnaryCall & StreamingCall;
-    const wrap: (
-      rule: CallRule,
-      handler: UnaryCall & StreamingCall,
-      deps: GuardDeps,
-    ) => UnaryCall | StreamingCall = requestStream
-      ? guardRequestStream
-      : responseStream
-        ? guardResponseStream
-        : guardUnary;
-    const filtered = wrap(rule, handler, deps);
-    const checked = (request: unknown, context: CallContext) => {
-      assertRole(rule, context.caller);
-      return (isUnfiltered(context.caller) ? handler : filtered)(request, context);
+    const wrap: (check: Admit, handler: UnaryCall & StreamingCall) => UnaryCall | StreamingCall =
+      requestStream ? guardRequestStream : responseStream ? guardResponseStream : guardUnary;
+    const admitOrReport: Admit = async (request, context) => {
+      try {
+        assertRole(rule, context.caller);
+        return await admit(rule, request, context, deps);
+      } catch (thrown) {
+        if (asCoveyError(thrown).code === 'denied')
+          void deps.onRefusal?.(name, request, context.caller, thrown);
+        throw thrown;
+      }
     };
+    const filtered = wrap(admitOrReport, handler);
+    const checked = (request: unknown, context: CallContext) =>
+      (isUnfiltered(rule, context.caller) ? handler : filtered)(request, context);
     return [name, checked];
   });
   return Object.fromEntries(guarded) as RpcHandlers['Cluster'];
 }
 
-const isUnfiltered = ({ role, deployScope }: Caller): boolean =>
-  deployScope === undefined && ['peer', 'admin', 'operator'].includes(role);
+const isUnfiltered = ({ staff }: CallRule, { role, deployScope }: Caller): boolean =>
+  deployScope === undefined &&
+  (['peer', 'admin'].includes(role) || (role === 'operator' && staff.includes(role)));
 
 const guardUnary =
-  (rule: CallRule, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
+  (check: Admit, handler: UnaryCall): UnaryCall =>
   async (request, call) => {
-    const admitted = await admit(rule, request, call, deps);
+    const admitted = await check(request, call);
     try {
       return admitted.filterMessage(await handler(admitted.request, call));
     } catch (thrown) {
@@ -113,13 +118,13 @@ const guardUnary =
     }
   };
 
-const guardResponseStream = (rule: CallRule, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
+const guardResponseStream = (check: Admit, handler: StreamingCall): StreamingCall =>
   async function* (request, call) {
-    yield* filterStream(await admit(rule, request, call, deps), (rewritten) => handler(rewritten, call));
+    yield* filterStream(await check(request, call), (rewritten) => handler(rewritten, call));
   };
 
 /** Guards a call with a request stream. Access is decided by the first request message. */
-const guardRequestStream = (rule: CallRule, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
+const guardRequestStream = (check: Admit, handler: StreamingCall): StreamingCall =>
   async function* (requests, call) {
     const iterator = (requests as AsyncIterable<unknown>)[Symbol.asyncIterator]();
     const first = await iterator.next();
@@ -134,7 +139,7 @@ const guardRequestStream = (rule: CallRule, handler: StreamingCall, deps: GuardD
       return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
     };
     const replayed = { [Symbol.asyncIterator]: () => replaying };
-    yield* filterStream(await admit(rule, first.value ?? {}, call, deps), () => handler(replayed, call));
+    yield* filterStream(await check(first.value ?? {}, call), () => handler(replayed, call));
   };
 
 async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) => AsyncIterable<unknown>) {

@@ -128,7 +128,7 @@ async function runSnapshot(
       });
     else options.emit(progress);
   };
-  await runOperation(deps, { ...options, emit, app, kind: 'snapshot' }, (operation) =>
+  await runOperation(deps, { ...options, emit, app, kind: 'snapshot', action: 'backup' }, (operation) =>
     planOnMaster(deps, operation, (input) => {
       const { record } = input.existing;
       const snapshotOptions = { volumes: volumesBackedUp(record), around: record.backup, stop: false, to };

@@ -1,10 +1,12 @@
 import { referencedVolumes } from '../../app/claims.ts';
+import { settingFieldsOf } from '../../app/description/apply.ts';
 import { destroyedRecordKey, isSameApp } from '../../app/destroyed-record.ts';
 import { projectOf } from '../../app/identity.ts';
 import { type AppRecord, deployDirectory, parseRecord } from '../../app/record.ts';
 import { releaseImageIds } from '../../app/releases.ts';
 import { assertNewAppName } from '../../app/settings/name.ts';
 import type { VolumePair } from '../../app/volume-pairs.ts';
+import { missingAddressListWarnings } from '../../cluster/address-rules.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
 import { type AppRecords, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
@@ -19,7 +21,7 @@ import { createWarning, readWarnings, warningProgress } from '../../lib/warnings
 import type { CallContext } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease, linksToNewCopies } from '../apps/index.ts';
-import { missingAddressListWarnings, previewProtection, restoredAccess } from '../routes/index.ts';
+import { previewProtection, restoredAccess } from '../routes/index.ts';
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, savedNameOf } from './backup.ts';
 import type { BackupDeps } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
@@ -79,7 +81,12 @@ export async function createAppFromBackup(
     };
     await runOperation(
       deps,
-      { ...commonRequestFields(call, request, emit), app, kind: 'deploy' },
+      {
+        ...commonRequestFields(call, request, emit),
+        app,
+        kind: 'deploy',
+        action: `restore from a backup of ${backup.app}`,
+      },
       (operation) =>
         deployRelease({ ...deps, peer }, operation, async ({ existing, records }) => {
           if (existing)
@@ -113,7 +120,11 @@ export async function createAppFromBackup(
             ...releaseFromRecord(deps.deployRoot, { app, node, record, live }),
             ...(isOffline
               ? { ...(await previewProtection(operation, { access: '', password: '' }, rules)), slave: '' }
-              : { ...access, goal: record.protection_goal }),
+              : {
+                  ...settingFieldsOf(record, isCopy),
+                  ...access,
+                  changes: isCopy ? {} : (loaded.settings ?? {}),
+                }),
             links: isOffline
               ? await linksToNewCopies(
                   deps,

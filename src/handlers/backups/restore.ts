@@ -88,7 +88,10 @@ export async function* restoreBackupVolumes(
     });
   const peer = planOnly ? withBackupContents(deps.peer, { snapshots, images: [] }) : deps.peer;
   const selection = { fromBackup: false, at: '', volumes: [], snapshots, master: '', open: [] };
-  yield* restoreSnapshotsHandler({ ...deps, peer })({ app, to, wait, planOnly, ...selection }, call);
+  yield* restoreSnapshotsHandler({ ...deps, peer }, `a backup of ${backup.app}`)(
+    { app, to, wait, planOnly, ...selection },
+    call,
+  );
 }
 
 /** A database in the backup still has the password from the time of the backup. */

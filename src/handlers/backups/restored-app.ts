@@ -104,7 +104,6 @@ export function originFieldsOf(
   const names = [...(earlier ?? []), ...later];
   return {
     continues: periodsUntil(record, backup.at),
-    ...(record.update_overrides && { update_overrides: record.update_overrides }),
     ...(record.conversions && { conversions: record.conversions }),
     ...(names.length > 0 && { former_names: names }),
     ...(sources && { former_sources: sources }),

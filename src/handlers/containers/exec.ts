@@ -3,6 +3,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
+import { recordAppCall } from '../../engine/operations/call-history.ts';
 import type { ExecInput__Output } from '../../generated/covey/v1/ExecInput.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -13,7 +14,7 @@ import { readStartMessage } from './start-message.ts';
 
 /** Runs a command in a container of an app, on the requested node or else on the app's master. */
 export function execHandler(
-  deps: Pick<ClusterContext, 'kv' | 'members' | 'peer' | 'logger'>,
+  deps: Pick<ClusterContext, 'kv' | 'members' | 'peer' | 'logger' | 'node'>,
 ): RpcHandlers['Cluster']['Exec'] {
   return async function* (inputs, { signal, caller }) {
     const { start, all } = await readExecStart(inputs);
@@ -24,7 +25,19 @@ export function execHandler(
       { app, service, container, argv, caller: caller.name, on },
       "Forwarding an exec request to the app's node",
     );
-    yield* deps.peer(on).ContainerExec(all, { signal });
+    // The start is recorded, because a terminal may stay open until its node is lost. The arguments may contain a password.
+    const recorded = recordAppCall(deps, {
+      app,
+      operation: start.tty ? 'terminal' : 'exec',
+      by: caller.name,
+      begun: Date.now(),
+      summary: `${/^[\w./-]*/.exec(argv[0])} in ${service || container || 'the only service'} on ${on}`,
+    });
+    try {
+      yield* deps.peer(on).ContainerExec(all, { signal });
+    } finally {
+      await recorded;
+    }
   };
 }
 

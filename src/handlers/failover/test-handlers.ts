@@ -1,10 +1,10 @@
+import { parseTestInterval, withTestInterval } from '../../app/failover-test.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { liveMemberNames } from '../../cluster/view.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { type EmitProgress, streamMessages } from '../../engine/operations/progress.ts';
 import { STEP_IDLE_TIMEOUT_MS } from '../../engine/operations/remote-steps.ts';
-import { MINUTE_MS, parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
@@ -72,18 +72,9 @@ export function scheduleFailoverTestHandler({
   kv,
 }: Pick<EngineContext, 'kv'>): RpcHandlers['Cluster']['ScheduleFailoverTest'] {
   return async (request, { signal }) => {
-    const every = parseInterval(request.every);
-    if (every > 0 && every < MINUTE_MS)
-      throw new CoveyError('invalid', 'The interval between two failover tests must be at least 1m.', {
-        hint: 'Use a value such as `--every 7d`, or `--every off`.',
-      });
+    const every = parseTestInterval(request.every);
     const existing = findApp(await loadRecords(kv, signal), request.app);
-    const change = ({ last, ...rest }: FailoverTestState): FailoverTestState => ({
-      ...rest,
-      schedule: every > 0 ? { every, since: Date.now() } : undefined,
-      // An app that cannot start in isolation would otherwise have a problem forever.
-      last: every === 0 && last?.error ? undefined : last,
-    });
+    const change = (state: FailoverTestState) => withTestInterval(state, every, Date.now());
     return failoverTestRow(existing.name, await updateFailoverTest(kv, existing, change, signal));
   };
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { failoverTestSchedule, ownFailoverTest } from '../../app/failover-test.ts';
 import { FAILOVER_TEST_PREFIX, parseKeyValue } from '../../app/keys.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
@@ -24,11 +25,7 @@ const damageSchema = z.looseObject({
 export type Damage = z.output<typeof damageSchema>;
 
 /** The value of `covey/failover-tests/APP`. Times are Unix milliseconds. */
-const stateSchema = z.looseObject({
-  /** The `created_at` of the app. A destroy by an older peer leaves the key behind. */
-  created_at: z.number().nullish(),
-  /** The interval of scheduled tests in milliseconds, and when it was set. */
-  schedule: z.looseObject({ every: z.number().positive(), since: z.number() }).optional(),
+const stateSchema = failoverTestSchedule.extend({
   /** The last test. It has `took` and `found` if it passed, and `error` otherwise. */
   last: z
     .looseObject({
@@ -61,15 +58,10 @@ export function parseFailoverTests(entries: readonly Pick<KvEntry, 'key' | 'valu
   );
 }
 
-/** Returns an app's state, which is empty if the key belongs to an earlier app with the same name. */
-export function failoverTestOf(states: FailoverTestStates, { name, record }: NamedRecord): FailoverTestState {
-  const state = states.get(name);
-  const createdAt = state?.created_at ?? 0;
-  if (state && createdAt === (record.created_at ?? 0)) return state;
-  // An app that was restored from its backup has other replicas, but the same schedule.
-  const isRestored = record.continues?.some(({ from }) => from === createdAt);
-  return isRestored && state?.schedule ? { schedule: state.schedule } : {};
-}
+export const failoverTestOf = (
+  states: FailoverTestStates,
+  { name, record }: NamedRecord,
+): FailoverTestState => ownFailoverTest(states.get(name), record);
 
 const stateIn = (entry: KvEntry | undefined, app: NamedRecord): FailoverTestState =>
   failoverTestOf(parseFailoverTests(entry ? [entry] : []), app);

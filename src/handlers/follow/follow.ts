@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { GROUP_ROLE_LIFETIME_DAYS } from '../../access/delegation.ts';
 import { declaredFollow } from '../../app/definition/following.ts';
 import {
+  assertFollowable,
   FOLLOW_DISABLED,
   type Follow,
   formatFollow,
@@ -75,18 +76,8 @@ export function followHandler({
       logger.info({ app, by: caller.name }, 'Automatic deploys were disabled for the app');
       return baseReply;
     }
-    if (record.trial?.rehearsal)
-      throw new CoveyError('refused', `${app} is a kept rehearsal, so it follows no branch.`, {
-        hint: `Run \`covey app preview ${record.trial.of} BRANCH\` to preview a branch.`,
-      });
-    if (record.settings?.source?.kind === 'upload')
-      throw new CoveyError(
-        'refused',
-        `${app} was uploaded from a directory, so it has no branch to follow.`,
-        {
-          hint: `Deploy it from git first, with \`covey up URL --branch BRANCH --name ${app}\`.`,
-        },
-      );
+    const previewLifetime = parsePreviewLifetimeChange(request.trials);
+    assertFollowable({ name: app, record }, previewLifetime);
     if (request.asDeclared) {
       if (!record.follow)
         throw new CoveyError('refused', `The compose file of ${app} does not enable automatic deploys.`, {
@@ -105,11 +96,6 @@ export function followHandler({
       return { ...baseReply, ...(updated && replyFieldsOf(updated)) };
     }
     const hours = parseHoursChange(request.notBetween, request.zone);
-    const previewLifetime = parsePreviewLifetimeChange(request.trials);
-    if (previewLifetime && record.trial)
-      throw new CoveyError('invalid', `${app} is a preview, so it cannot have previews of its own.`, {
-        hint: `Run the command for the original app, ${record.trial.of}.`,
-      });
     if (request.reportOtherHost && caller.role === 'tenant')
       throw new CoveyError('denied', 'A tenant cannot report commit statuses to another host.', {
         hint: 'Ask an operator to run this command.',

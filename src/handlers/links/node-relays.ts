@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppLink } from '../../app/links.ts';
@@ -33,8 +34,8 @@ const relayNetworksOf = (model: ProjectModel | undefined, project: string) =>
 
 export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | undefined }): NodeRelays {
   const { engine, view } = deps;
-  /** The links of projects whose first record is not committed yet, as in a rename or a restore. */
-  const uncommitted = new Map<string, readonly AppLink[]>();
+  /** The links that an operation has prepared. They apply until the project's record changes, or an undo. */
+  const uncommitted = new Map<string, { links: readonly AppLink[]; revision: number | undefined }>();
   const withLock = createKeyedLock();
 
   const recordOfProject = (project: string) =>
@@ -58,8 +59,8 @@ export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | u
   return {
     async prepare(project, model, signal = new AbortController().signal) {
       const record = recordOfProject(project);
-      if (record) uncommitted.delete(project);
-      const links = (record ? record.links : uncommitted.get(project)) ?? [];
+      if (uncommitted.get(project)?.revision !== record?.revision) uncommitted.delete(project);
+      const links = (uncommitted.get(project) ?? record)?.links ?? [];
       const networks = links.length > 0 ? relayNetworksOf(model, project) : [];
       if (networks.length === 0) return;
       const plain = networks.flatMap((each) => each.plain ?? []);
@@ -68,8 +69,9 @@ export function createNodeRelays(deps: LinkRelayDeps & { view(): ClusterView | u
     },
 
     async apply({ dir, project }, links, signal) {
-      if (links.length > 0 && !recordOfProject(project)) uncommitted.set(project, links);
-      else uncommitted.delete(project);
+      const record = recordOfProject(project);
+      if (isDeepStrictEqual(links, record?.links ?? [])) uncommitted.delete(project);
+      else uncommitted.set(project, { links, revision: record?.revision });
       const model = await readPinnedModel(dir);
       await sync(project, model, links, signal);
       const networks = relayNetworksOf(model, project);

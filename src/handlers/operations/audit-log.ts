@@ -1,12 +1,14 @@
+import { z } from 'zod';
 import { formatOperations, type PastOperation } from '../../app/history.ts';
 import { AUDIT_KEY } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
-import { toLightEntry } from '../../engine/operations/call-history.ts';
+import { type AppCall, recordAppCall, toLightEntry } from '../../engine/operations/call-history.ts';
 import { updateHistory } from '../../engine/operations/log.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
 import { redactText } from '../../lib/redact.ts';
-import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
+import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
 
-/** The log has the newest entries that fit into this size, which is about 500. */
+/** The log has the newest entries that fit into this size, which is about 500. Older ones move to its pages. */
 const MAX_AUDIT_BYTES = 128 * 1024;
 const MAX_SUMMARY_CHARACTERS = 200;
 
@@ -52,34 +54,76 @@ const AUDITED_CALLS: {
   SetSecret: ({ app, repo, name }) => ['secret set', app || repo, name],
   RemoveSecret: ({ app, repo, name }) => ['secret remove', app || repo, name],
   RotateSecrets: () => ['secret rotate'],
+  Reveal: ({ app }) => ['read secrets', app],
   Follow: ({ app, off }) => [off ? 'follow off' : 'follow on', app],
 };
 
 type UnaryHandler = (request: never, call: CallContext) => Promise<unknown>;
 
+type AuditDeps = Pick<ClusterContext, 'kv' | 'node' | 'logger'>;
+
 /** Makes the handlers record each successful change. A failure to record one is only logged. */
-export function withAuditLog(
-  handlers: Handlers,
-  { kv, node, logger }: Pick<ClusterContext, 'kv' | 'node' | 'logger'>,
-): Handlers {
+export function withAuditLog(handlers: Handlers, deps: AuditDeps): Handlers {
   const audited = Object.entries(AUDITED_CALLS).map(([name, describe]): [string, UnaryHandler] => [
     name,
     async (request, call) => {
       const begun = Date.now();
       const reply = await (handlers[name as keyof Handlers] as UnaryHandler)(request, call);
-      // A tenant must not be able to push other users' entries out of the log.
-      const description = call.caller.role !== 'tenant' && describe(request);
+      const description = describe(request);
       if (!description) return reply;
       const [operation, ...objects] = description;
       const summary = redactText(objects.filter(Boolean).join(', ')).slice(0, MAX_SUMMARY_CHARACTERS);
-      const entry = toLightEntry({ operation, summary, begun, by: call.caller.name }, node);
-      await updateHistory({ kv, logger, app: '', key: AUDIT_KEY }, (entries) =>
-        withinLimit([...entries, entry]),
-      );
+      const entry = { operation, summary, begun, by: call.caller.name };
+      const app = APP_CALLS.includes(name) ? appOf(request) : '';
+      if (app && (await recordAppCall(deps, { ...entry, app }))) return reply;
+      // A tenant must not be able to push other users' entries out of the log.
+      if (call.caller.role !== 'tenant') await recordClusterCall(deps, entry);
       return reply;
     },
   ]);
   return { ...handlers, ...Object.fromEntries(audited) };
+}
+
+/** These calls are in the history of their app, if it exists. */
+const APP_CALLS: readonly string[] = [
+  'SetSecret',
+  'RemoveSecret',
+  'Follow',
+  'Reveal',
+] satisfies (keyof Handlers)[];
+
+const namesApp = z.union([
+  z.object({ app: z.string().max(200) }),
+  z.object({ start: z.object({ app: z.string().max(200) }) }).transform(({ start }) => start),
+]);
+
+const appOf = (request: unknown): string => namesApp.safeParse(request).data?.app ?? '';
+
+async function recordClusterCall({ kv, node, logger }: AuditDeps, call: Omit<AppCall, 'app'>): Promise<void> {
+  const entry = toLightEntry(call, node);
+  await updateHistory({ kv, logger, app: '', key: AUDIT_KEY }, (entries) => withinLimit([...entries, entry]));
+}
+
+/** Each node records a user's refused call once in this time, and at most 20 different ones. */
+const REFUSAL_PERIOD_MS = 10 * MINUTE_MS;
+const MAX_REFUSALS_PER_PERIOD = 20;
+
+/** Returns a function that records a call which the access rules have refused. It never rejects. */
+export function createRefusalLog(deps: AuditDeps) {
+  let period = { start: 0, calls: new Map<string, Set<string>>() };
+  return async (name: string, request: unknown, caller: Caller, error: unknown): Promise<void> => {
+    const begun = Date.now();
+    if (begun - period.start > REFUSAL_PERIOD_MS) period = { start: begun, calls: new Map() };
+    const app = appOf(request);
+    const recorded = period.calls.getOrInsert(caller.user ?? caller.name, new Set());
+    if (recorded.has(`${name} ${app}`) || recorded.size >= MAX_REFUSALS_PER_PERIOD) return;
+    recorded.add(`${name} ${app}`);
+    const entry = { operation: `refused ${name}`, by: caller.name, begun, error };
+    // The owner of an app reads its history, and must not learn the names of other tenants.
+    const owner = caller.role === 'tenant' ? (caller.tenant?.name ?? caller.name) : undefined;
+    if (!app || !(await recordAppCall(deps, { ...entry, app, owner })))
+      await recordClusterCall(deps, { ...entry, summary: redactText(app) });
+  };
 }
 
 const withinLimit = (entries: PastOperation[]): PastOperation[] =>

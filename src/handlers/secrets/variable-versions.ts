@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { APP_PREFIX, JOURNAL_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
 import type { VariablesReference } from '../../app/settings/settings.ts';
 import {
+  type AppVariable,
   changeVariables,
   isPreviewVariable,
   previewVariableChanges,
@@ -59,7 +60,15 @@ export interface AppVariables {
     changes: RequestedVariableChanges | null | undefined,
     by: string,
     signal: AbortSignal,
+    /** Is applied after `changes`. */
+    edit?: (variables: readonly AppVariable[]) => Promise<readonly AppVariable[]>,
   ): Promise<VariablesReference | undefined>;
+  /** Returns the variables of a version with their values. Errors: `not-found`. */
+  values(
+    holder: SecretHolder,
+    version: VariablesReference | undefined,
+    signal: AbortSignal,
+  ): Promise<readonly AppVariable[]>;
   /** Returns whether `change` would return `current`. It stores nothing. Errors: as `change`. */
   isUnchanged(
     holder: SecretHolder,
@@ -139,9 +148,10 @@ export function createAppVariables(deps: {
         await vault.remove({ ...holder, name }, signal);
   }
 
-  const change: AppVariables['change'] = async (holder, current, changes, by, signal) => {
+  const change: AppVariables['change'] = async (holder, current, changes, by, signal, edit) => {
     const before = current && changes ? await read(holder, current.version, signal) : undefined;
-    const variables = changes && changeVariables(before?.variables ?? [], changes, randomValue);
+    const changed = changes && changeVariables(before?.variables ?? [], changes, randomValue);
+    const variables = changed && edit ? await edit(changed) : changed;
     await removeUnreferenced(holder, current?.version, signal);
     if (!variables || isDeepStrictEqual(variables, before?.variables)) return current;
     if (variables.length === 0) return undefined;
@@ -153,19 +163,23 @@ export function createAppVariables(deps: {
     return { version, names: variables.map(({ name, file }) => ({ name, file })) };
   };
 
+  const values: AppVariables['values'] = async (holder, reference, signal) =>
+    reference ? (await read(holder, reference.version, signal)).variables : [];
+
   return {
     change,
+    values,
     async isUnchanged(holder, current, changes, signal) {
-      const before = current ? (await read(holder, current.version, signal)).variables : [];
+      const before = await values(holder, current, signal);
       return isDeepStrictEqual(changeVariables(before, changes, randomValue), before);
     },
-    async findDiffering(holder, current, values, signal) {
+    async findDiffering(holder, current, given, signal) {
       const { variables } = await read(holder, current.version, signal);
       const stored = Map.groupBy(
         variables.filter(({ value }) => value !== ''),
         ({ name }) => name,
       );
-      const differing = values.filter(({ name, value }) => {
+      const differing = given.filter(({ name, value }) => {
         const text = Buffer.from(value).toString();
         return text !== '' && stored.get(name)?.every((each) => each.value !== text);
       });
@@ -175,7 +189,7 @@ export function createAppVariables(deps: {
       if (current?.version === next?.version) return [];
       // A name can occur in several env files, in any order.
       const byName = async (reference: VariablesReference | undefined) => {
-        const variables = reference ? (await read(holder, reference.version, signal)).variables : [];
+        const variables = await values(holder, reference, signal);
         return Map.groupBy(
           variables.toSorted((a, b) => a.file.localeCompare(b.file)),
           ({ name }) => name,

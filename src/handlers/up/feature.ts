@@ -4,6 +4,7 @@ import type { OperationsFeature } from '../operations/index.ts';
 import type { ReleasesFeature } from '../releases/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { SitesFeature } from '../sites/index.ts';
+import { describeHandler, revealHandler } from './describe-handlers.ts';
 import { importDataHandler, importToolsHandler, receiveDataHandler } from './import/data-handlers.ts';
 import { createImportedImageCleanup } from './import/image-cleanup.ts';
 import { importImageHandler, receiveImageHandler } from './import/image-handlers.ts';
@@ -35,6 +36,8 @@ export function upFeature(
       Cluster: {
         Up: withProgressLog(upHandler({ ...engine, vault, variables, git, checkNewHosts })),
         Settings: settingsHandler({ ...engine, variables, resolveHosts }),
+        Describe: describeHandler({ ...engine, variables, vault }),
+        Reveal: revealHandler({ ...engine, variables, vault }),
         ImportImage: importImageHandler(cluster),
         ImportData: importDataHandler(cluster, receiveData),
         ImportTools: importToolsHandler,

@@ -11,6 +11,7 @@ import {
   type AccessRules,
   assertWithinLimits,
   byName,
+  byNameOrAll,
   type DeployTokenCaller,
   ownApp,
   READERS,
@@ -18,6 +19,7 @@ import {
   type TenantCaller,
   WRITERS,
 } from '../../access/rules.ts';
+import { parseSettingChanges } from '../../app/description/apply.ts';
 import { namedAppSource, normaliseRepo } from '../../app/identity.ts';
 import { isPushedRepo } from '../../app/pushed.ts';
 import { changeSettings } from '../../app/settings/change.ts';
@@ -29,7 +31,9 @@ export const upRule = {
   targetApps: ({ app, source, adopt }: UpRequest): TargetApp[] => [
     { name: app, ...namedAppSource(app), mayBeNew: Boolean(source) && !adopt },
   ],
-  within: ({ app, source, master, slave }: UpRequest, caller: TenantCaller): void => {
+  within: ({ app, source, settings, ...request }: UpRequest, caller: TenantCaller): void => {
+    const changes = parseSettingChanges(settings);
+    const [master, slave] = [request.master || changes.master || '', request.slave || changes.replica || ''];
     const [found] = caller.found;
     const requested = source?.upload ? namedAppSource(app).repo : source?.repo;
     assertWithinLimits({ repo: requested ?? found?.source ?? found?.repo ?? '', master, slave }, caller);
@@ -45,6 +49,13 @@ export const UP_ACCESS_RULES: AccessRules = {
     // A comparison would confirm a guessed value.
     deployToken: { admit: (request, caller) => ({ ...admitOwnApp(request, caller), compare: [] }) },
   },
+  // The handler omits the apps of other owners.
+  Describe: {
+    does: 'read the settings of apps',
+    staff: READERS,
+    tenant: { targetApps: byNameOrAll, filterResponse: ({ apps }) => ({ apps }) },
+  },
+  Reveal: { does: 'read the variables and secrets of apps', staff: WRITERS, tenant: ownApp },
   ImportImage: {
     does: 'import apps',
     staff: WRITERS,

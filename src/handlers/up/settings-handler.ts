@@ -25,14 +25,7 @@ export function settingsHandler(
 ): RpcHandlers['Cluster']['Settings'] {
   return async ({ app, withRoutes, compare }, { signal, caller }) => {
     // A comparison confirms a guess. Only those who can deploy the app can read its values anyway.
-    if (compare.length > 0 && caller.role === 'viewer')
-      throw new CoveyError(
-        'denied',
-        `${caller.name} is a viewer, and may not compare the variables of apps.`,
-        {
-          hint: 'Ask an admin for the role `operator`.',
-        },
-      );
+    if (compare.length > 0 && caller.role === 'viewer') throw viewerComparisonError(caller.name);
     if (app === '')
       throw new CoveyError('invalid', 'No app was specified.', {
         hint: 'Run `covey app list` to list the apps.',
@@ -50,6 +43,11 @@ export function settingsHandler(
     return { ...reply, routes: { ...routesMessageOf(found, deps.memory.view()), dns } };
   };
 }
+
+export const viewerComparisonError = (user: string): CoveyError =>
+  new CoveyError('denied', `${user} is a viewer, and may not compare the variables of apps.`, {
+    hint: 'Ask an admin for the role `operator`.',
+  });
 
 /** The inverse of `settingsOfReply`. */
 function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
@@ -86,7 +84,7 @@ function settingsReplyOf({ name: app, record }: NamedRecord): SettingsReply {
   };
 }
 
-const sourceMessageOf = (source: AppSource): Source =>
+export const sourceMessageOf = (source: AppSource): Source =>
   source.kind === 'upload'
     ? {
         upload: source.commit,

@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Tenant } from '../../access/people.ts';
+import { changesOf, parseSettingChanges, withReleaseChanges } from '../../app/description/apply.ts';
+import type { Description } from '../../app/description/table.ts';
 import { entrancesOpenedBy } from '../../app/entrances/names.ts';
 import { namedAppSource, normaliseRepo } from '../../app/identity.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
@@ -11,6 +13,7 @@ import { hasRestrictedSite } from '../../app/settings/routes/labels/exposed.ts';
 import { undecidedLabelsOf } from '../../app/settings/routes/labels/undecided.ts';
 import { type AppSettings, gitSourceOf, isSameSettings } from '../../app/settings/settings.ts';
 import { defaultHostFor } from '../../cluster/base-domain.ts';
+import { assertNodesHaveVersion, reportedPeers } from '../../cluster/node-support.ts';
 import { appNeeds, appSizes, nodeCandidates } from '../../cluster/placement/cluster-nodes.ts';
 import {
   type AppRecords,
@@ -35,6 +38,7 @@ import { assertServesProtected, protectionWithRequested, rulesOfNewTemplateApp }
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
 import { assertAppNameVacant, loadAppOwner, reserveAppName, resolveAppIdentity } from '../tenants/index.ts';
+import { configure, isConfiguration, variableEditOf, withRequestedNodes } from './requested-changes.ts';
 import { assertImportAllowed, importFieldsOf } from './requested-import.ts';
 import {
   acceptedWarningsAfter,
@@ -51,6 +55,9 @@ export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'>
   git: Pick<Git, 'resolve' | 'defaultBranch'>;
 }
 
+/** A request with its parsed `settings`. */
+type ParsedUp = UpRequest & { changes: Description };
+
 /** A valid request, with the release that it results in. Its variables are not stored yet. */
 interface ResolvedUp {
   spec: ReleaseSpec & { settings: AppSettings };
@@ -63,14 +70,17 @@ interface ResolvedUp {
 export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
   return (received, call) =>
     streamMessages(async (emit) => {
-      const request = await withDefaultBranch(deps, received, call.signal);
-      const { app } = request;
+      const { app } = received;
+      const changes = parseSettingChanges(received.settings);
       const baseRequest = {
-        ...commonRequestFields(call, { ...request, open: entrancesOpenedBy(request) }, emit),
-        refusesDataRisks: request.refuseDataRisks,
+        ...commonRequestFields(call, { ...received, open: entrancesOpenedBy(received) }, emit),
+        refusesDataRisks: received.refuseDataRisks,
       };
+      if (isConfiguration(received, changes)) return configure(deps, { ...baseRequest, app }, changes);
+      const sourced = await withDefaultBranch(deps, received, call.signal);
       const records = await loadRecords(deps.kv, call.signal);
       const record = records.readable.find(({ name }) => name === app)?.record;
+      const request = { ...(await withRequestedNodes(sourced, changes, record)), changes };
       // A repeated request may no longer be valid, for example because it has removed its domain.
       const isRepeated = record?.deploy_id === baseRequest.requestId;
       // A request that fails here leaves no lock and no history.
@@ -86,7 +96,7 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
         return changeReplica(deps, { ...baseRequest, app }, { master, slave, goalOf });
       }
       await deployOrRehearse(deps, {
-        request: { ...baseRequest, app, kind: 'deploy' },
+        request: { ...baseRequest, app, kind: 'deploy', ...(request.adopt && { action: 'adopt' }) },
         rehearsal: request.rehearsal,
         rehearsalId: request.rehearsalId,
         resolveSpec: async (locked, operation) => {
@@ -120,13 +130,14 @@ async function withDefaultBranch(
 /** Whether the request changes the slave or the protection goal, and nothing that the app runs. */
 async function changesOnlyProtection(
   { variables, git }: UpDeps,
-  request: UpRequest,
+  request: ParsedUp,
   { record, spec, owner }: ResolvedUp & { record: AppRecord },
   signal: AbortSignal,
 ): Promise<boolean> {
   if (request.requestId === record.replica_request_id) return true;
   if (request.protect.length > 0 || request.open.length > 0 || request.forceRecreate) return false;
   if (request.rehearsal || request.rehearsalId) return false;
+  if (Object.keys(request.changes).some((key) => key !== 'master' && key !== 'replica')) return false;
   if (request.adopt || request.import || request.update || !changesProtection(request, record)) return false;
   if (spec.stopped !== undefined) return false;
   const source = record.settings?.source;
@@ -145,10 +156,12 @@ async function changesOnlyProtection(
   return isSameUpload || (spec.commit || (await git.resolve(repo, branch, { signal }))) === record.commit;
 }
 
+const NO_VARIABLE_CHANGES = { files: [], unset: [], set: [], generate: [] };
+
 /** Adds the parts that need the app's lock: data files, stored variables, and the review of the record. */
 async function completeSpec(
   deps: UpDeps,
-  request: UpRequest,
+  request: ParsedUp,
   resolved: ResolvedUp,
   { operation, existing, by }: { operation: AppOperation; existing: ExistingRecord | undefined; by: string },
 ): Promise<ReleaseSpec> {
@@ -164,10 +177,18 @@ async function completeSpec(
   const mayChangeNetworks =
     !existing?.record.domains.length || (Boolean(request.source) && !hasRestrictedSite(existing.record));
   if (mayChangeNetworks) settings = { ...settings, keeps_host_network: true };
-  if (request.variables) {
+  const edit = variableEditOf(app, settings, request.changes);
+  if (request.variables || edit) {
     const { variables: current, ...others } = settings;
     const scope = { app, owner: owner?.name };
-    const variables = await deps.variables.change(scope, current, request.variables, by, signal);
+    const variables = await deps.variables.change(
+      scope,
+      current,
+      request.variables ?? NO_VARIABLE_CHANGES,
+      by,
+      signal,
+      edit,
+    );
     settings = { ...others, ...(variables && { variables }) };
   }
   const isNewTemplateApp = !existing && Boolean(request.source?.template);
@@ -196,7 +217,7 @@ async function completeSpec(
 /** Validates the request against the records and the nodes. It changes nothing. */
 async function resolveUp(
   deps: UpDeps,
-  request: UpRequest,
+  request: ParsedUp,
   records: AppRecords,
   { tenant, caller, signal }: Pick<AppOperation, 'tenant' | 'caller' | 'signal'>,
 ): Promise<ResolvedUp> {
@@ -205,13 +226,16 @@ async function resolveUp(
   const existing = records.readable.find(({ name }) => name === app);
   assertImportAllowed(request, existing);
   assertWarningIds(request);
-  const { settings, commit } = requestedRelease(request, existing);
+  const { settings: flagged, commit } = requestedRelease(request, existing);
+  const settings = await withReleaseChanges(app, flagged, request.changes);
   if (!existing) assertNewAppName(app);
   // An adopted app keeps its repository and branch.
   const stored = existing && { repo: existing.record.repo_url, branch: existing.record.branch };
   const identity = resolveAppIdentity(tenant, stored ?? namedAppSource(app), records);
 
   const members = await deps.members();
+  if (settings.overrides)
+    assertNodesHaveVersion('0.6.0', reportedPeers(deps.gossip, members), 'These settings need');
   if (tenant && !existing) await assertAppNameVacant(deps, { app, tenant, records }, signal);
   assertMaster(existing, liveMemberNames(members), { fromReplica: false });
   for (const role of ['master', 'slave'] as const)
@@ -237,7 +261,9 @@ async function resolveUp(
         return chosen;
       },
       declinesSlave: request.noSlave,
-      goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
+      changes: changesOf(request.changes, 'app'),
+      chosenKeys: (['failover', 'durable'] as const).filter((key) => request[key] !== ''),
+      protection_goal: requestedGoal(request, existing?.record, isTooSmallForFailover(members)),
       settings: defaultHost === undefined ? settings : withDefaultDomain(settings, defaultHost),
       ...(await protectionWithRequested(deps.kv, request, existing?.record, {
         isTenant: Boolean(tenant),

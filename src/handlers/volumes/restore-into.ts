@@ -49,11 +49,16 @@ export async function* restoreSnapshotsInto(
     throw new CoveyError('not-found', `There is no app ${app}, and snapshots contain only data.`, {
       hint: `Deploy ${app} first, or run \`covey backup restore ${app} --from ${source}\` to create it from a backup.`,
     });
-  yield* operateOnMaster(deps, { app, kind: 'restore', wait, planOnly }, call, async (found) => {
-    const { tenant } = call.caller;
-    if (tenant) await assertTenantOwnedSource(deps, { source, tenant }, found);
-    return planFromSource(deps, request, found);
-  });
+  yield* operateOnMaster(
+    deps,
+    { app, kind: 'restore', action: `restore from ${source}`, wait, planOnly },
+    call,
+    async (found) => {
+      const { tenant } = call.caller;
+      if (tenant) await assertTenantOwnedSource(deps, { source, tenant }, found);
+      return planFromSource(deps, request, found);
+    },
+  );
 }
 
 async function planFromSource(

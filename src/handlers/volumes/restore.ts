@@ -34,12 +34,16 @@ import { periodicSetVolumesOf } from './sets/members.ts';
 /**
  * Restores an app's volumes from snapshots on any live node. With `to`, restores one snapshot into
  * another volume instead.
+ * @param origin where the snapshots were downloaded from, for the history
  */
-export function restoreSnapshotsHandler(deps: EngineContext): RpcHandlers['Cluster']['Restore'] {
+export function restoreSnapshotsHandler(deps: EngineContext, origin = ''): RpcHandlers['Cluster']['Restore'] {
   return (request, call) => {
     const { app, to, wait, planOnly } = request;
     const alsoHeld = to === '' ? [] : [to];
-    return operateOnMaster(deps, { app, kind: 'restore', wait, planOnly, alsoHeld }, call, (found) =>
+    const action = ['restore', origin && `from ${origin}`, to && `into volume ${to}`]
+      .filter(Boolean)
+      .join(' ');
+    return operateOnMaster(deps, { app, kind: 'restore', action, wait, planOnly, alsoHeld }, call, (found) =>
       planRestoreRequest(deps, request, found),
     );
   };

@@ -16,6 +16,8 @@ const page = await cliPage();
 const testedSeparately = [
   'port-forward',
   'app push',
+  'app set',
+  'app export',
   'up',
   'app import',
   'debug health',

@@ -8,12 +8,12 @@ import { images } from '../../../lab/settings.ts';
 import type { AuthenticatedCaller } from '../../../src/access/authenticate.ts';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { NO_PASSWORD } from '../../../src/app/protection.ts';
+import { hashSitePassword } from '../../../src/app/rules/passwords.ts';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
 import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { createSiteAccessCheck } from '../../../src/handlers/routes/site-protection/access-check.ts';
 import { serveSiteAccess } from '../../../src/handlers/routes/site-protection/access-server.ts';
 import { closeOutdatedConnections } from '../../../src/handlers/routes/site-protection/open-connections.ts';
-import { hashSitePassword } from '../../../src/handlers/routes/site-protection/passwords.ts';
 import {
   createSignedInConnections,
   type SignedInConnections,

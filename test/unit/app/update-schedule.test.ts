@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
-import { updateExtension } from '../../../src/app/definition/cron.ts';
+import { updateExtension, updateOf } from '../../../src/app/definition/cron.ts';
 import { changeUpdateOverrides, updateScheduleOf } from '../../../src/app/update-schedule.ts';
 import { DAY_MS } from '../../../src/lib/durations.ts';
 
-const update = updateExtension.parse({ schedule: '0 4 * * *', timezone: 'Europe/Paris', 'min-age': '2d' });
+const update = updateOf(
+  updateExtension.parse({ schedule: '0 4 * * *', timezone: 'Europe/Paris', 'min-age': '2d' }),
+);
 const declared = { schedule: '0 4 * * *', timezone: 'Europe/Paris', minAgeMs: 2 * DAY_MS, rehearses: false };
 const NO_CHANGE = { schedule: '', zone: '', minAge: '', rehearse: '', asDeclared: false };
 

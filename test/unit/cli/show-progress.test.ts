@@ -23,7 +23,7 @@ const SERVICES = [service('web', 'replaced', ['new image']), service('db', 'kept
 const STEPS = [{ id: 'start@n1', node: 'n1', title: 'start', afterCommit: false }];
 
 const plan = (fields: object = {}) => ({
-  plan: { app: 'shop', operation: 'deploy', steps: STEPS, services: [], ...fields },
+  plan: { app: 'shop', operation: 'deploy', steps: STEPS, services: [], changes: [], ...fields },
 });
 const step = (title: string, state: string, detail = '') => ({
   step: { id: `${title}@n1`, node: 'n1', title, state, percent: -1, detail },

@@ -50,7 +50,7 @@ test.each([
 
 describe('progress', () => {
   const planText = (plan: object, printer = createWarningPrinter()) =>
-    planLines({ services: [], ...plan }, printer, { hasSteps: true }).join('\n');
+    planLines({ services: [], changes: [], ...plan }, printer, { hasSteps: true }).join('\n');
   const step = { id: 'build@node1', node: 'node1', title: 'build', percent: -1, detail: '', elapsedMs: 0 };
   test.each([
     [{ ...step, state: 'DONE' as const }, '[  3.2s] node1  build  done'],

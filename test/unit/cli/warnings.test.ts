@@ -12,7 +12,7 @@ const local = (volume: string): Problem =>
 const age = (minutes: number): Problem =>
   createWarning('failover-data-loss', { app, volume: 'db', message: `db is ${minutes} min old.` });
 const planOf = (fields: object) => ({
-  plan: { app, operation: 'deploy', steps: [], services: [], ...fields },
+  plan: { app, operation: 'deploy', steps: [], services: [], changes: [], ...fields },
 });
 const plan = (...warnings: Problem[]) => planOf(warningFields(warnings));
 const streamed = (warning: Problem) => warningProgress(app, warning);

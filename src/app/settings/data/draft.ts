@@ -42,7 +42,7 @@ export function createDataDraft(model: ProjectModel, context: SettingsContext): 
     services,
     volumes: volumes ?? {},
     choices: createPathChoices(context.settings.paths, declared.paths, keys),
-    profiles: [...context.settings.profiles, ...declared.profiles],
+    profiles: [...context.settings.profiles, ...(declared.profiles ?? [])],
     paths: [],
     needs: new Set(),
     questions: [],

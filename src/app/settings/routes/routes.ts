@@ -4,6 +4,7 @@ import { createWarning } from '../../../lib/warnings.ts';
 import { siteHostsIn } from '../../../render/caddyfile/site-traits.ts';
 import type { ProjectModel } from '../../compose/model.ts';
 import { ROUTES_KEY, type ServiceRoutes, writtenRoutesOf } from '../../definition/service-routes.ts';
+import { restrictedSitesIn } from '../../description/protect-row.ts';
 import { joinProxyNetwork } from '../../proxy-networks.ts';
 import type { SettingsContext } from '../context.ts';
 import { domainAddress } from '../domain.ts';
@@ -48,7 +49,7 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
   const model = structuredClone(source);
   const declared = declaredSettings(model['x-covey']);
   const isTenant = context.owner !== undefined;
-  enableProfiles(model, settings.profiles.length > 0 ? settings.profiles : declared.profiles);
+  enableProfiles(model, settings.profiles.length > 0 ? settings.profiles : (declared.profiles ?? []));
   replaceBridgeMode(model, project);
   // Scripts and other apps may depend on the names that an adopted app has had.
   const aliases = settings.adopted ? new Map<string, string>() : replaceContainerNames(model, isTenant);
@@ -57,9 +58,12 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
   const written = describeWrittenRoutes(model, { aliases, hosts }, context);
   // Labels and Caddyfiles depend on the published ports, which `routePorts` removes from the model.
   const labels = {
-    ...readProjectLabels(structuredClone(model), settings.ignored_labels),
+    ...readProjectLabels(structuredClone(model), [
+      ...(settings.ignored_labels ?? []),
+      ...(declared['ignore-labels'] ?? []),
+    ]),
     app: context.app,
-    protectedSites: context.protectedSites ?? [],
+    protectedSites: [...(context.protectedSites ?? []), ...restrictedSitesIn(declared.protect)],
   };
 
   // A default domain that is already served is treated like a requested one, so a move never drops it.
@@ -87,7 +91,7 @@ export function withRoutes(source: ProjectModel, context: SettingsContext): Sett
   const ports = routePorts(model, {
     sites,
     hasDomain: domains.length > 0 || written.hasSite,
-    unpublished: [...settings.unpublished, ...declared.unpublished],
+    unpublished: [...settings.unpublished, ...(declared.unpublish ?? [])],
     isTenant,
   });
 

@@ -1,5 +1,4 @@
 import type { ProjectModel } from '../../../app/compose/model.ts';
-import { declaredSettings } from '../../../app/settings/extension.ts';
 import { originText, type UploadOrigin, uploadOriginSchema } from '../../../app/settings/upload-origin.ts';
 import type { UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -68,7 +67,7 @@ export function planImport(context: ImportContext): Promise<ImportPlan> {
       // Only root can give the downloaded files the owners that they have on the old host.
       ownersApply: process.getuid?.() === 0,
     };
-    const placement = placementRequestOf(flags, existing ? {} : declaredSettings(source.extension));
+    const placement = placementRequestOf(flags, existing ? {} : source.extension);
     const upload = async (root: string) => {
       const prepared = await prepareUpload(root, paths, session.signal);
       const { commit } = await sendUpload(prepared, { app, ...placement }, session);

@@ -42,6 +42,7 @@ function isStructure(keys: readonly string[]): boolean {
   // Pinning records the `logging` and `deploy` settings that it replaced for a tenant.
   if (section === 'x-covey-source')
     return !['options', 'labels'].some((each) => keys.slice(4).includes(each));
+  if (section === 'x-covey' && (keys[1] === 'variables' || keys.includes('password'))) return false;
   return section === 'name' || /^x-covey(-|$)/.test(section);
 }
 

@@ -95,6 +95,14 @@ export async function openProject(source: SettingsSource): Promise<OpenedProject
   const { overrides, storedFiles, committedText, valuesOf } = openEnvFiles(source);
   const isTenant = release.owner !== undefined;
   const scan = await scanProject({ root, settings, isTenant, overrides, valuesOf, call });
+  const defaults = [...scan.declaredVariables].filter(
+    ([name]) => !variables.some((each) => each.name === name),
+  );
+  if (defaults.length > 0)
+    return openProject({
+      ...source,
+      variables: [...variables, ...defaults.map(([name, value]) => ({ name, value, file: '' }))],
+    });
   const exampleFile = await findExampleEnvFile(root, settings.path);
   const envFiles = new Map<string, ComposedEnvFile>();
   const absent = new Set<string>();

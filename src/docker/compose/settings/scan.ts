@@ -55,6 +55,8 @@ export interface ProjectScan {
   /** The active profiles, and all that services name. */
   profiles: string[];
   declaredProfiles: Set<string>;
+  /** `x-covey.variables`. */
+  declaredVariables: Map<string, string>;
   /** The names of the services, including those of inactive profiles. */
   services: Set<string>;
   /** The variables that fill `${…}`. */
@@ -109,6 +111,7 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
     composeFiles,
     profiles: [],
     declaredProfiles: new Set(),
+    declaredVariables: new Map(),
     services: new Set(),
     values,
     texts: new Map(),
@@ -222,8 +225,10 @@ export async function scanProject(input: ScanInput): Promise<ProjectScan> {
         if (key === 'include') for (const item of itemsOf(node)) await scanIncluded(item, scope);
         if (key === 'name' && composeFiles.includes(scope.file))
           scan.declaredName = nameInDotEnv ?? textsOf(node, scope)[0];
-        if (key === 'x-covey' && composeFiles.includes(scope.file))
-          scan.profiles.push(...textsOf(entriesOf(node).get('profiles'), scope));
+        if (key !== 'x-covey' || !composeFiles.includes(scope.file)) continue;
+        scan.profiles.push(...textsOf(entriesOf(node).get('profiles'), scope));
+        for (const [name, value] of entriesOf(entriesOf(node).get('variables')))
+          scan.declaredVariables.set(name, textsOf(value, scope).join());
       }
     }
   }

@@ -7,7 +7,7 @@ import { closeWidenedEntrances } from '../../../app/entrances/safe-settings.ts';
 import { userSettingsOf } from '../../../app/model.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import { assertNodesHaveVersion, reportedPeers } from '../../../cluster/node-support.ts';
-import { assertRulesSupported } from '../../routes/index.ts';
+import { assertRulesSupported } from '../../../cluster/rule-support.ts';
 import type { AdmittedDeploy, DeployDeps, InspectedDeploy, RequestedDeploy } from './stages.ts';
 
 /**
@@ -20,8 +20,8 @@ export function admitAccess(
   { operation, spec, old, release, members }: InspectedDeploy,
   record: AppRecord,
 ): Pick<AdmittedDeploy, 'record' | 'access'> {
-  const { protection = record.protection, portProtection = record.port_protection, original } = spec;
-  const next = { ...record, protection, port_protection: portProtection };
+  const { original } = spec;
+  const { protection, port_protection: portProtection } = record;
   if (
     !release.routes &&
     old &&
@@ -35,7 +35,7 @@ export function admitAccess(
   const { record: inherited, change } = inheritAccess({
     // The command asks for its own rules, so the release is compared with the app under those rules.
     old: original?.record ?? (old && { ...old, protection, port_protection: portProtection }),
-    next,
+    next: record,
     runningRoutes: original ? undefined : release.runningRoutes,
     opens: operation.opens,
     isReplay: spec.target !== undefined || original?.isReplay,

@@ -1,4 +1,5 @@
 import { jointlyWrittenVolumes } from '../../../app/claims.ts';
+import { settingFieldsOf } from '../../../app/description/apply.ts';
 import { parseGitApiUrl } from '../../../app/follow.ts';
 import { type AppRecord, assertNoVolumeLost } from '../../../app/record.ts';
 import { ifAvailable } from '../../../cluster/memory.ts';
@@ -16,6 +17,7 @@ import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
 import { checkOwnerQuotas } from '../../tenants/index.ts';
 import { admitAccess } from './access.ts';
 import { checkArchitectures } from './architectures.ts';
+import { withSettingChanges } from './described.ts';
 import { nextRecord } from './next-record.ts';
 import type {
   AdmittedDeploy,
@@ -53,11 +55,10 @@ export async function admitRelease(
     master: deploy.masterMember,
     slave: spec.slave,
     declinesSlave: spec.declinesSlave,
-    goal: spec.goal,
+    fields: settingFieldsOf(spec),
     preview: spec.preview,
     stopped: spec.stopped,
     importing: spec.importing,
-    links: spec.links,
     settings: deploy.settings,
     losesSlave,
     members,
@@ -68,10 +69,11 @@ export async function admitRelease(
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
-  const { record, access } = admitAccess(deps, deploy, next);
+  const described = await withSettingChanges(deps, deploy, next);
+  const { record, access } = admitAccess(deps, deploy, described.record);
   if (release.follow?.report) parseGitApiUrl(release.follow.report, deploy.fetch.repo);
   const architectureWarnings = await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
-  return { ...deploy, record, access, quotaWarnings, architectureWarnings };
+  return { ...deploy, record, access, described, quotaWarnings, architectureWarnings };
 }
 
 /** Checks that the record claims nothing of another app. */

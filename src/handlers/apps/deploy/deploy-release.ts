@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { restrictedSitesIn } from '../../../app/description/protect-row.ts';
 import { withOpenedPorts } from '../../../app/entrances/safe-settings.ts';
 import { projectOf } from '../../../app/identity.ts';
 import { previewCodeSourceOf } from '../../../app/preview.ts';
@@ -183,7 +184,9 @@ export async function resolveDeployRequest(
     settings,
     owner,
     domains: existing?.record.domains,
-    protection: spec.protection ?? existing?.record.protection,
+    protection: spec.changes?.protect
+      ? restrictedSitesIn(spec.changes.protect).map((site) => ({ site }))
+      : (spec.protection ?? existing?.record.protection),
   });
   const preview = spec.preview ?? existing?.record.trial;
   const source =

@@ -1,4 +1,5 @@
 import { withoutUrlCredentials } from '../../../access/repositories.ts';
+import { parseSettingChanges } from '../../../app/description/apply.ts';
 import { type Identity, nameInAddress } from '../../../app/identity.ts';
 import { goalAfterSlaveChoice } from '../../../app/protection-goal.ts';
 import type { ClusterContext } from '../../../cluster/context.ts';
@@ -44,6 +45,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
     streamMessages(async (emit) => {
       const baseRequest = commonRequestFields(call, request, emit);
       const live = await validateRequest(deps, request);
+      const changes = parseSettingChanges(request.settings);
       const records = await loadRecords(deps.kv, call.signal);
       const identity = resolveAppIdentity(call.caller.tenant, request, records);
       const { name: app } = identity;
@@ -60,7 +62,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         return {
           ...placement,
           declinesSlave,
-          goal: existing && goalAfterSlaveChoice(existing.record, request),
+          protection_goal: existing && goalAfterSlaveChoice(existing.record, request),
           commit: request.sameCommit ? runningCommit(app, existing, request) : '',
         };
       };
@@ -69,7 +71,8 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
       const found = records.readable.find(({ name }) => name === app);
       const target = await resolveTarget(found, live);
       const isRehearsed = Boolean(request.rehearsal || request.rehearsalId);
-      const change = found && !isRehearsed && replicaChangeOfDeploy(request, found.record, target);
+      const change =
+        found && !isRehearsed && !request.settings && replicaChangeOfDeploy(request, found.record, target);
       if (change) return changeReplica(deps, { ...baseRequest, app }, change);
       const { update, fromReplica, newestImages: newest } = request;
       // A request for anything besides newer images is deployed even if no image is newer.
@@ -104,6 +107,7 @@ export function deployHandler(deps: DeployDeps): StreamHandler<DeployRequest__Ou
         images: null,
         newest,
         imageDigests,
+        changes,
         ...(await resolveTarget(state.existing, state.live)),
         ...(request.trial &&
           (await resolvePreview(

@@ -28,11 +28,10 @@ export function nextRecord(input: {
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
   preview?: AppRecord['trial'];
-  /** If absent, these four keep their current values. */
-  goal?: AppRecord['protection_goal'];
+  /** If absent, these keep their current values. */
+  fields?: Partial<AppRecord> | undefined;
   stopped?: AppRecord['stopped'];
   importing?: AppRecord['importing'];
-  links?: AppRecord['links'];
   settings?: AppSettings | undefined;
   /** Marks the previous slave as lost, unless the app gets another one or declines it. */
   losesSlave?: boolean;
@@ -46,12 +45,12 @@ export function nextRecord(input: {
   const codeVolumes = codeVolumesOf(release.summary?.paths ?? []).map(({ volume }) => volume);
   const record: AppRecord = {
     ...old,
+    ...input.fields,
     repo_url: identity.repoUrl,
     branch: identity.branch,
     master: master.name,
     slave: slave || null,
     ...(wasLost && { slave_lost: !slave && !input.declinesSlave }),
-    ...(input.goal && { protection_goal: input.goal }),
     ip: master.address,
     deploy_id: deployId,
     previous_deploy_id: existing?.record.deploy_id ?? null,
@@ -70,7 +69,6 @@ export function nextRecord(input: {
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(preview && { trial: preview }),
     ...(stopped !== undefined && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
-    ...(input.links && { links: input.links }),
     ...(input.importing && { importing: input.importing }),
     ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),

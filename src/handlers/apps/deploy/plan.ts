@@ -29,6 +29,7 @@ import { forwardedPortWarnings } from './adoption.ts';
 import { withArchitecture } from './architectures.ts';
 import { compareWithRunning } from './compare.ts';
 import { checkDatabases, findOriginalDatabases } from './databases.ts';
+import { statesOfDeploy } from './described.ts';
 import { findEarlierData, withRemovedVolumes } from './earlier-data.ts';
 import { guardChangedFiles } from './file-conflicts.ts';
 import { imageSelectionOf } from './selected-images.ts';
@@ -114,7 +115,8 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
       review: await spec.review?.(record, release),
     },
   );
-  return { input, plan, update: recordUpdateFor(deploy, { ...input, record: earlier.record }, plan) };
+  const update = recordUpdateFor(deploy, { ...input, record: earlier.record }, plan);
+  return { input, plan, update: { ...update, states: await statesOfDeploy(deps, deploy) } };
 }
 
 /** Returns the planner's input as far as the earlier phases have found it. */
@@ -192,6 +194,7 @@ function recordUpdateFor(deploy: PlacedDeploy, input: DeployInput, plan: DeployP
     },
     extended,
     access: deploy.access,
+    writes: deploy.described.writes,
     release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
     unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
     ...(owner &&

@@ -1,5 +1,8 @@
 import type { TenantView } from '../../../access/tenant-view.ts';
 import type { ClaimContext } from '../../../app/claims.ts';
+import type { SettingFields } from '../../../app/description/apply.ts';
+import type { AppState } from '../../../app/description/row.ts';
+import type { Description } from '../../../app/description/table.ts';
 import type { AccessChange } from '../../../app/entrances/change.ts';
 import type { Identity } from '../../../app/identity.ts';
 import type { PreviewSettings } from '../../../app/preview.ts';
@@ -12,6 +15,7 @@ import type { TenantViewer } from '../../../cluster/tenant-view.ts';
 import type { Member } from '../../../consul/members.ts';
 import type { NodeSurvey } from '../../../engine/actions/survey.ts';
 import type { EngineContext } from '../../../engine/context.ts';
+import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { OperationRequest } from '../../../engine/operations/request.ts';
 import type { Plan } from '../../../engine/plan.ts';
@@ -38,8 +42,10 @@ export interface LockedAppState {
   live: string[];
 }
 
-/** The release to deploy, its nodes, and the source of its images and data. */
-export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'data' | 'copyOf' | 'update'> {
+/** The release to deploy, its nodes, and the source of its images and data. An absent setting keeps its value. */
+export interface ReleaseSpec
+  extends SettingFields,
+    Pick<DeployInput, 'target' | 'images' | 'data' | 'copyOf' | 'update'> {
   identity: Identity;
   /** Empty for the newest commit of the branch. */
   commit: string;
@@ -50,8 +56,10 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   chooseNodes?(needs: Pick<AppNeeds, 'companions' | 'unpreparedNodes' | 'blockedSlaves'>): AppNodes;
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean;
-  /** If absent, the app keeps its protection goal. */
-  goal?: AppRecord['protection_goal'];
+  /** Changes to the settings that outlive releases, which are applied after those of `x-covey`. */
+  changes?: Description;
+  /** The settings that a flag has chosen, so that `x-covey` does not replace them. */
+  chosenKeys?: readonly string[];
   /** Use the registries' newest images, even if the commit is already running. */
   newest?: boolean;
   /** Limits `newest` to these images and base images: name -> digest. */
@@ -62,10 +70,6 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   forceRecreate?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
   preview?: PreviewSettings | undefined;
-  /** The sites that are not public. If absent, the app keeps its current protection. */
-  protection?: AppRecord['protection'];
-  /** The same for its ports. */
-  portProtection?: AppRecord['port_protection'];
   /**
    * For an app that is made from another record, such as a preview or a restored backup: that record. The
    * app admits no client that it does not. See `AccessRequest`.
@@ -73,8 +77,6 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   original?: { record: AppRecord; isCopy: boolean; isReplay?: boolean };
   /** The release's settings, or null for none. If absent, the app keeps its current settings. */
   settings?: AppSettings | null | undefined;
-  /** The links of a new preview, or of an app that is created from a backup. Any other app keeps its current ones. */
-  links?: AppRecord['links'];
   /** Stops the app in this deploy, or starts it if null. If absent, it stays stopped or running. */
   stopped?: AppRecord['stopped'];
   /** Marks the app as being imported. It must be `stopped` too. If absent, the mark is unchanged. */
@@ -158,6 +160,8 @@ export interface AdmittedDeploy extends InspectedDeploy {
   /** The record to commit. */
   record: AppRecord;
   access: AccessChange;
+  /** The result of `withSettingChanges`. `keys` are the app's own Consul keys before and after. */
+  described: Pick<RecordUpdate, 'record' | 'writes'> & { keys?: [AppState['keys'], AppState['keys']] };
   quotaWarnings: readonly Problem[];
   architectureWarnings: readonly Problem[];
 }

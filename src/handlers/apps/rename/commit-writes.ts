@@ -1,10 +1,5 @@
 import { FOLLOW_DISABLED, formatFollow, parseFollow } from '../../../app/follow.ts';
-import {
-  formatOperations,
-  type PastOperation,
-  parseOperations,
-  withOperation,
-} from '../../../app/history.ts';
+import { clearPending, formatOperations, type PastOperation, parseHistory } from '../../../app/history.ts';
 import { holdKey } from '../../../app/hold.ts';
 import {
   APP_PREFIX,
@@ -75,7 +70,7 @@ export async function renameCommitWrites(
     ),
   ]);
   const now = Date.now();
-  const past = history === undefined ? [] : (unlessInvalid(() => parseOperations(historyKey, history)) ?? []);
+  const past = history === undefined ? undefined : unlessInvalid(() => parseHistory(historyKey, history));
   const renamed: PastOperation = {
     ...entry,
     operation: 'rename',
@@ -84,12 +79,14 @@ export async function renameCommitWrites(
     pending: false,
     output: `Renamed from ${from}.`,
   };
+  // The next write applies the limits, and moves the oldest entry to a page.
+  const operations = [...(past?.operations ?? []).map(clearPending), renamed];
   const reservation = formerOwnerWrite(from, old);
   return [
     ...moves.flat(),
     { op: 'set', key: `${RELEASES_PREFIX}${to}`, value: formatReleases(releases) },
     { op: 'delete', key: `${RELEASES_PREFIX}${from}` },
-    { op: 'set', key: `${OPERATIONS_PREFIX}${to}`, value: formatOperations(withOperation(past, renamed)) },
+    { op: 'set', key: `${OPERATIONS_PREFIX}${to}`, value: formatOperations(operations, past?.pages) },
     { op: 'delete', key: historyKey },
     { op: 'delete', key: holdKey(to) },
     // Backups stay in the store under the old name, so no other tenant may take that name.

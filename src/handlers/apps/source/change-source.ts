@@ -30,8 +30,10 @@ export function changeSourceHandler(deps: DeployDeps): StreamHandler<ChangeSourc
       // This is repeated under the lock. A request that fails here leaves no lock and no history.
       const records = await loadRecords(deps.kv, call.signal);
       const alongside = rivalNamesOf(await resolveChange(deps, request, records, baseRequest), records);
-      await runOperation(deps, { ...baseRequest, app: request.app, kind: 'deploy', alongside }, (operation) =>
-        deployFromSource(deps, request, operation),
+      await runOperation(
+        deps,
+        { ...baseRequest, app: request.app, kind: 'deploy', action: 'source', alongside },
+        (operation) => deployFromSource(deps, request, operation),
       );
     });
 }

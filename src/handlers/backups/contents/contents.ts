@@ -5,6 +5,7 @@ import { excludedBackupPaths } from '../../../app/definition/backup.ts';
 import { APP_PREFIX, RELEASES_PREFIX } from '../../../app/keys.ts';
 import { type AppRecord, deployDirectory, parseRecord, recordSchema } from '../../../app/record.ts';
 import { parseReleases } from '../../../app/releases.ts';
+import { loadKeySettings } from '../../../cluster/app-state.ts';
 import { appNotFoundError } from '../../../cluster/records.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { ImageRegistry } from '../../../docker/images/registry.ts';
@@ -48,6 +49,8 @@ const appFileSchema = z.object({
   version: z.literal(1),
   app: z.string(),
   record: recordSchema,
+  /** The settings that are not in the record. */
+  settings: z.record(z.string(), z.unknown()).optional(),
   /** Missing in backups that older versions created. */
   images: releaseImagesSchema.optional(),
 });
@@ -78,6 +81,7 @@ export type SavedBackup = z.output<typeof savedBackupSchema>;
 /** The result of downloading a backup: everything other than volumes, if it was requested. */
 export const loadedBackupSchema = z.object({
   record: recordSchema.optional(),
+  settings: appFileSchema.shape.settings,
   /** The names of the secrets that were missing and have been restored. */
   secrets: z.array(z.string()),
   /** The images that the release ran. They are on this node only if they were requested. */
@@ -249,7 +253,8 @@ export function createBackupContents(deps: {
             pulled,
           };
           const savedImages = await images.save({ settings, repository }, imagesRequest, { signal, report });
-          const appFile = { version: 1, app, record, images: savedImages.images };
+          const ownKeys = await loadKeySettings(kv, { name: app, record }, signal);
+          const appFile = { version: 1, app, record, settings: ownKeys, images: savedImages.images };
           await writeFile(join(directory, 'app.json'), `${JSON.stringify(appFile, null, 2)}\n`);
           const certificateList = await certificates.certificates(validSiteHosts(app, record));
           await writeFile(join(directory, 'certificates.json'), JSON.stringify(certificateList), {
@@ -355,11 +360,11 @@ export function createBackupContents(deps: {
       const releaseOf = (name: string) => basename(deployDirectory(deployRoot, name, record));
       const names = { saved: releaseOf(savedNameOf(backup)), release: releaseOf(app) };
       await loadRelease(repository, { id, ...names }, options);
-      const imageFields = appFile.images && { images: appFile.images };
-      if (!withImages || appFile.images === undefined) return { record, secrets, ...imageFields };
+      const saved = { record, secrets, settings: appFile.settings, images: appFile.images };
+      if (!withImages || appFile.images === undefined) return saved;
       const imagesRequest = { app, owner: record.owner || undefined, images: appFile.images };
       const { warnings } = await images.load({ repository, settings }, imagesRequest, options);
-      return { record, secrets, ...imageFields, ...warningFields(warnings) };
+      return { ...saved, ...warningFields(warnings) };
     });
   }
 

@@ -7,11 +7,11 @@ import { withInheritedRules } from '../../../app/entrances/inheritance.ts';
 import { userSettingsOf } from '../../../app/model.ts';
 import { isAddressOnly, NO_PASSWORD, type ProtectionRule } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
+import { requestedProtectionRule, signInRule } from '../../../app/rules/site-rules.ts';
 import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Trial__Output as PreviewRequest } from '../../../generated/covey/v1/Trial.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import { EVERY_SITE, splitProtectedSite } from '../../../render/protection.ts';
-import { requestedProtectionRule, signInRule } from './protection-rules.ts';
 
 /** Whether all sites ask for a password or the sign-in. */
 const needsCredentials = (rules: readonly ProtectionRule[]): boolean =>
@@ -103,7 +103,7 @@ export function restoredAccess(saved: AppRecord, current: AppRecord | undefined,
   const record = { ...(current ?? saved), protection: rules, port_protection: portProtection };
   return {
     protection: needsWiderRule ? [...own, signInRule(EVERY_SITE)] : own,
-    portProtection,
+    port_protection: portProtection,
     original: { record, isCopy: hasOtherName, isReplay: true },
   };
 }

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
+import { matchesSitePassword } from '../../../app/rules/passwords.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import { createLoginAttemptLimiter } from '../../../ui/login-attempts.ts';
-import { matchesSitePassword } from './passwords.ts';
 
 /** Above this number of cached results, the oldest one is dropped. */
 const MAX_CACHED_RESULTS = 1_000;

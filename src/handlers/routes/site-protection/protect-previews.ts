@@ -5,12 +5,12 @@ import { loadRecord, loadRecords } from '../../../cluster/records.ts';
 import type { EngineContext } from '../../../engine/context.ts';
 import { runOperation } from '../../../engine/operations/operation.ts';
 import type { OperationRequest } from '../../../engine/operations/request.ts';
+import { ruleChangeOf } from '../../../engine/operations/rule-change.ts';
 import { createPlanBuilder } from '../../../engine/plan.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import { withRulesOfOriginal } from './copies.ts';
-import { ruleChangeOf } from './rule-change.ts';
 
 /**
  * Gives the previews of `request.app` the rules that the app has just got, each in an operation of its own.
@@ -25,7 +25,14 @@ export async function protectPreviews(
   const previews = readable.filter(({ record }) => record.trial?.of === request.app).map(({ name }) => name);
   const results = await Promise.allSettled(
     previews.map((app) => {
-      const own = { ...request, app, requestId: randomUUID(), wait: true, emit: () => undefined };
+      const own = {
+        ...request,
+        app,
+        kind: 'protect' as const,
+        requestId: randomUUID(),
+        wait: true,
+        emit: () => undefined,
+      };
       return runOperation(deps, own, async (operation) => {
         const existing = await loadRecord(deps.kv, app, operation.signal);
         if (existing === undefined) return;

@@ -1,38 +1,36 @@
 import { parseClientAddresses } from '../../../app/client-addresses.ts';
+import { withFields } from '../../../app/description/row.ts';
 import { assertServesSite, parseProtectedPort, parseProtectedSite } from '../../../app/protection.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
-import { reportedPeers } from '../../../cluster/node-support.ts';
-import { findApp, loadRecord, loadRecords } from '../../../cluster/records.ts';
+import { withPortAccess } from '../../../app/rules/port-rules.ts';
+import {
+  assertRehearsalPrivate,
+  type RuleChange,
+  requestedRuleChange,
+  withoutIdleExceptions,
+  withRuleChange,
+} from '../../../app/rules/site-rules.ts';
+import { protectionWarnings } from '../../../app/rules/warnings.ts';
+import { assertAddressListsUsable } from '../../../cluster/address-rules.ts';
+import { loadRecord } from '../../../cluster/records.ts';
 import type { EngineContext } from '../../../engine/context.ts';
+import { configureApp } from '../../../engine/operations/configure.ts';
 import { describeUnconfirmedNodes, findUnconfirmedNodes } from '../../../engine/operations/hold.ts';
-import { runOperation } from '../../../engine/operations/operation.ts';
 import { streamMessages } from '../../../engine/operations/progress.ts';
 import { commonRequestFields } from '../../../engine/operations/request.ts';
-import { createPlanBuilder } from '../../../engine/plan.ts';
 import type { ProtectRequest__Output as ProtectRequest } from '../../../generated/covey/v1/ProtectRequest.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning } from '../../../lib/warnings.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
-import { assertAddressListsUsable } from './address-rules.ts';
-import { withPortAccess } from './port-rules.ts';
 import { protectPreviews } from './protect-previews.ts';
-import {
-  type RuleChange,
-  requestedRuleChange,
-  withoutIdleExceptions,
-  withRuleChange,
-} from './protection-rules.ts';
-import { ruleChangeOf } from './rule-change.ts';
-import { assertRulesSupported } from './rule-support.ts';
-import { protectionWarnings } from './warnings.ts';
 
-/** Handles `Protect`. It commits a record that differs only in `protection` or `port_protection`. */
+/** Handles `Protect`, which changes one rule of the setting `protect`. */
 export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Protect'] {
   return (request, call) =>
     streamMessages(async (emit) => {
-      const { name: app } = findApp(await loadRecords(deps.kv, call.signal), request.app);
+      const { app } = request;
       const port = requestedPort(request);
       const isPublic = request.access === 'public';
       const site = port === undefined ? parseProtectedSite(request.site || EVERY_SITE, { isPublic }) : '';
@@ -40,32 +38,23 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
       const change = await requestedRuleChange(site, request, from);
       const kind = isPublic ? 'unprotect' : 'protect';
       const operationRequest = { ...commonRequestFields(call, request, emit), app, kind } as const;
-      let committed: { previous: AppRecord; original: AppRecord } | undefined;
-      await runOperation(deps, operationRequest, async (operation) => {
-        const { signal, tenant } = operation;
-        const records = await loadRecords(deps.kv, signal);
-        const existing = findApp(records, app);
+      const committed = await configureApp(deps, operationRequest, async (state, { signal, tenant }) => {
         await assertAddressListsUsable(deps.kv, from, { isTenant: tenant !== undefined, signal });
-        const { protection } = existing.record;
-        const old = protection
-          ? { ...existing.record, protection: withoutIdleExceptions(protection) }
-          : existing.record;
+        const { protection } = state.record;
+        const old = protection ? withFields(state, { protection: withoutIdleExceptions(protection) }) : state;
         const record =
           port === undefined
-            ? withSiteAccess({ name: app, record: old }, change, { isSiteNamed: request.site !== '' })
-            : withPortAccess({ name: app, record: old }, port, from);
-        const nodes = reportedPeers(deps.gossip, await deps.members());
-        assertRulesSupported(nodes, protection, record.protection);
-        const steps = createPlanBuilder(deps.node);
-        steps.commit(`${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`);
-        const warnings = [
-          ...protectionWarnings(record),
-          ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
-        ];
-        const plan = { app, operation: kind, steps: steps.list, warnings } as const;
-        const update = ruleChangeOf(old, record);
-        await operation.execute(plan, existing, update, record.deploy_id ?? '');
-        committed = { previous: old, original: update.record };
+            ? withSiteAccess(old, change, { isSiteNamed: request.site !== '' })
+            : withPortAccess(old, port, from);
+        return {
+          state: { ...state, record },
+          title: `${kind} ${port ? `port ${port}` : site === EVERY_SITE ? 'all sites' : site}`,
+          warnings: [
+            ...protectionWarnings(record),
+            ...(deps.insecure && from.length > 0 ? [INSECURE_WARNING] : []),
+          ],
+          opensItsRules: true,
+        };
       });
       if (isPublic || request.planOnly) return;
       if (committed && port === undefined) await protectPreviews(deps, operationRequest, committed);
@@ -97,10 +86,7 @@ function withSiteAccess(
   if (!isRemoval) assertServesSite(app, record.domains, change.site);
   const removesAll = isRemoval && change.access === 'public' && !isSiteNamed;
   const protection = removesAll ? [] : withRuleChange(app, record.protection ?? [], change);
-  const isPrivate =
-    protection.some(({ site }) => site === EVERY_SITE) && !protection.some((rule) => rule.public);
-  if (record.trial?.rehearsal && !isPrivate) throw keptRehearsalError(app);
-  return { ...record, protection };
+  return assertRehearsalPrivate({ name: app, record: { ...record, protection } });
 }
 
 const INSECURE_WARNING = createWarning('protection-bypassed', {
@@ -109,11 +95,6 @@ const INSECURE_WARNING = createWarning('protection-bypassed', {
     'The nodes do not use TLS, so containers on other nodes can reach protected ports. If Consul is open, anyone who reaches port 1080 or 1443 can claim any address.',
   fix: 'Remove the setting `insecure` from the nodes.',
 });
-
-const keptRehearsalError = (app: string): CoveyError =>
-  new CoveyError('refused', `${app} is a kept rehearsal with real secrets, so it cannot become public.`, {
-    hint: `To admit people who have no covey user, run \`covey domain protect ${app}\`, which prints a password.`,
-  });
 
 /**
  * Checks that the nodes that serve the app have applied its record. An operation only warns about a

@@ -1,8 +1,8 @@
 import { parseEntranceNames } from '../../../app/entrances/names.ts';
 import { type ProtectionRule, parseProtectedSite } from '../../../app/protection.ts';
+import { signInRule, withRuleChange } from '../../../app/rules/site-rules.ts';
 import type { UpRequest__Output as UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
 import { EVERY_SITE } from '../../../render/protection.ts';
-import { signInRule, withRuleChange } from './protection-rules.ts';
 
 /** Ports and `host-network` have neither a dot nor an asterisk. */
 const isSiteName = (name: string): boolean => /[.*]/.test(name);

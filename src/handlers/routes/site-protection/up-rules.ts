@@ -11,11 +11,11 @@ import {
   parseProtectedSite,
 } from '../../../app/protection.ts';
 import type { AppRecord } from '../../../app/record.ts';
+import { assertProtectablePort, portsLike, withPortRule } from '../../../app/rules/port-rules.ts';
+import { withRuleChange } from '../../../app/rules/site-rules.ts';
+import { assertAddressListsUsable } from '../../../cluster/address-rules.ts';
 import type { Kv } from '../../../consul/kv.ts';
 import type { UpRequest__Output as UpRequest } from '../../../generated/covey/v1/UpRequest.ts';
-import { assertAddressListsUsable } from './address-rules.ts';
-import { assertProtectablePort, portsLike, withPortRule } from './port-rules.ts';
-import { withRuleChange } from './protection-rules.ts';
 
 /** The fields of an `Up` request that protect sites and ports. */
 type RequestedProtection = Pick<UpRequest, 'app' | 'protect' | 'protectFrom'>;
@@ -31,7 +31,7 @@ export async function protectionWithRequested(
   { app, protect, protectFrom }: RequestedProtection,
   record: AppRecord | undefined,
   caller: { isTenant: boolean; signal: AbortSignal },
-): Promise<{ protection?: ProtectionRule[]; portProtection?: PortProtectionRule[] }> {
+): Promise<{ protection?: ProtectionRule[]; port_protection?: PortProtectionRule[] }> {
   const from = parseClientAddresses(protectFrom);
   assertProtectFlagsComplete(protect, from);
   if (protect.length === 0) return {};
@@ -57,7 +57,7 @@ export async function protectionWithRequested(
     if (!hasPart)
       rules = withRuleChange(app, rules, { site, access: from.length > 0 ? 'addresses' : 'sign-in', from });
   }
-  return { protection: withUpdatedCopies(record?.protection ?? [], rules), portProtection: portRules };
+  return { protection: withUpdatedCopies(record?.protection ?? [], rules), port_protection: portRules };
 }
 
 /** A mistyped site or port would leave the intended one public. Errors: `not-found`, `refused`. */

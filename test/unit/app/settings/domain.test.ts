@@ -55,14 +55,14 @@ it('reads the settings under x-covey, even if another key is invalid', () => {
     cron: 1,
   };
   expect(declaredSettings(xCovey)).toEqual({
-    name: 'shop',
+    ...xCovey,
+    cron: undefined,
     domains: [{ host: 'a.example', path: '', service: 'web' }],
-    unpublished: [22, 5432],
+    unpublish: [22, 5432],
     paths: [
       { path: './db', use: 'data' },
       { path: '/mnt', use: 'host' },
     ],
-    profiles: [],
   });
 });
 

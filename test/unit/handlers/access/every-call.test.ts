@@ -28,6 +28,7 @@ const viewerCalls = [
   'Dns',
   'FloatingIp',
   'Failover',
+  'Describe',
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
   ...[
     'Events',
@@ -87,6 +88,7 @@ const tenantAppCalls = [
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
   ...['Run', 'PortForward', 'ForwardConnection'],
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
+  ...['Describe', 'Reveal'],
 ];
 
 test('every call in the proto file has an access rule, and the guard rejects a call without one', () => {

@@ -124,7 +124,7 @@ function createCluster(records: Record<string, object>, options: ClusterOptions 
     kv,
     deployRoot: '/deploy',
     observer: joinObservers([], logger),
-    vault: { list: async () => new Map() },
+    vault: { list: async () => new Map(), find: async () => undefined },
     acquire: async (key: string) => {
       locked.push(key);
       return { signal, fence: 1, guard: {}, release: async () => undefined };

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { describePreview } from '../../../../../src/app/preview.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
-import { missingAddressListWarnings } from '../../../../../src/handlers/routes/site-protection/address-rules.ts';
+import { protectionWarnings } from '../../../../../src/app/rules/warnings.ts';
+import { missingAddressListWarnings } from '../../../../../src/cluster/address-rules.ts';
 import {
   previewProtection,
   restoredAccess,
 } from '../../../../../src/handlers/routes/site-protection/copies.ts';
 import { protectionWithRequested } from '../../../../../src/handlers/routes/site-protection/up-rules.ts';
-import { protectionWarnings } from '../../../../../src/handlers/routes/site-protection/warnings.ts';
 import { fakeKv } from '../../../../support/fake-kv.ts';
 
 const recordWith = (fields: object) =>
@@ -93,7 +93,7 @@ test('`covey up` admits only the addresses to a new site and a port, and adds th
       { ...withPassword, from: ['office'], requires_both: true },
       { site: 'b.com', password_hash: '!', from: ['office'] },
     ],
-    portProtection: [{ port: 5432, from: ['office'] }],
+    port_protection: [{ port: 5432, from: ['office'] }],
   });
 });
 

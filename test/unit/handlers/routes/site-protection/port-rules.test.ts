@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { inheritAccess } from '../../../../../src/app/entrances/record-change.ts';
 import { parseRecord } from '../../../../../src/app/record.ts';
-import { assertProtectablePort } from '../../../../../src/handlers/routes/site-protection/port-rules.ts';
+import { assertProtectablePort } from '../../../../../src/app/rules/port-rules.ts';
 import { admissionsOf } from '../../../../support/simulated-app.ts';
 
 const entry = (binds: readonly string[], ...backends: object[]) => ({

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { describeProtection } from '../../../../../src/app/protection.ts';
+import { matchesSitePassword } from '../../../../../src/app/rules/passwords.ts';
 import { joinObservers } from '../../../../../src/engine/operations/log.ts';
 import type { ProtectRequest__Output as ProtectRequest } from '../../../../../src/generated/covey/v1/ProtectRequest.ts';
-import { matchesSitePassword } from '../../../../../src/handlers/routes/site-protection/passwords.ts';
 import { protectHandler } from '../../../../../src/handlers/routes/site-protection/protect.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';

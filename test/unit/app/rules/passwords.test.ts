@@ -1,9 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { createSitePasswordCheck } from '../../../../../src/handlers/routes/site-protection/password-attempts.ts';
-import {
-  hashSitePassword,
-  matchesSitePassword,
-} from '../../../../../src/handlers/routes/site-protection/passwords.ts';
+import { hashSitePassword, matchesSitePassword } from '../../../../src/app/rules/passwords.ts';
+import { createSitePasswordCheck } from '../../../../src/handlers/routes/site-protection/password-attempts.ts';
 
 test('a hash matches only its password, and an unknown format matches none', async () => {
   const hash = await hashSitePassword('pässword: with spaces');

@@ -1,14 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import {
-  isAddressOnly,
-  isException,
-  NO_PASSWORD,
-  overlapsOf,
-  type ProtectionRule,
-} from '../../../app/protection.ts';
-import { CoveyError } from '../../../lib/errors.ts';
-import { shellQuote } from '../../../lib/shell-quote.ts';
-import { EVERY_SITE } from '../../../render/protection.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { shellQuote } from '../../lib/shell-quote.ts';
+import { EVERY_SITE } from '../../render/protection.ts';
+import { isAddressOnly, isException, NO_PASSWORD, overlapsOf, type ProtectionRule } from '../protection.ts';
+import type { AppRecord, NamedRecord } from '../record.ts';
 import { hashSitePassword } from './passwords.ts';
 
 const ACCESS_KINDS = ['password', 'sign-in', 'addresses', 'unchanged', 'public', 'inherit'] as const;
@@ -192,4 +187,18 @@ function missingRuleError(
   return new CoveyError('refused', `${site} has no rule of its own. The rule for ${scope} protects it.`, {
     hint: `To open only this site to everyone, run \`covey domain unprotect ${app} ${shellQuote(site.replace(/^\*\//, '/'))} --public\`.`,
   });
+}
+
+/** Returns the record unless it is that of a kept rehearsal with a public site. Errors: `refused`. */
+export function assertRehearsalPrivate({ name: app, record }: NamedRecord): AppRecord {
+  const rules = record.protection ?? [];
+  const isPrivate = rules.some(({ site }) => site === EVERY_SITE) && !rules.some((rule) => rule.public);
+  if (isPrivate || !record.trial?.rehearsal) return record;
+  throw new CoveyError(
+    'refused',
+    `${app} is a kept rehearsal with real secrets, so it cannot become public.`,
+    {
+      hint: `To admit people who have no covey user, run \`covey domain protect ${app}\`, which prints a password.`,
+    },
+  );
 }

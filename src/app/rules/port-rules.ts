@@ -1,4 +1,6 @@
 // A rule for a port belongs to the container's port, so it applies to each port of the nodes that leads there.
+
+import { CoveyError } from '../../lib/errors.ts';
 import {
   accessOf,
   isClosedRoute,
@@ -6,11 +8,10 @@ import {
   leadsTo,
   singlePortsOf,
   targetsOfPort,
-} from '../../../app/entrances/access.ts';
-import { withBoundRules } from '../../../app/entrances/binding.ts';
-import type { PortProtectionRule } from '../../../app/protection.ts';
-import type { AppRecord, NamedRecord } from '../../../app/record.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+} from '../entrances/access.ts';
+import { withBoundRules } from '../entrances/binding.ts';
+import type { PortProtectionRule } from '../protection.ts';
+import type { AppRecord, NamedRecord } from '../record.ts';
 
 const MAX_PORT_RULES = 100;
 
@@ -69,15 +70,17 @@ export function withPortAccess({ name: app, record }: NamedRecord, port: number,
   });
 }
 
-/**
- * A closed port can get its rule before it is published.
- * @throws CoveyError `refused` if the port's clients do not pass through HAProxy
- */
-export function assertProtectablePort(app: string, record: AppRecord, port: number): void {
+/** A closed port can get its rule before it is published. */
+export function isProtectablePort(record: AppRecord, port: number): boolean {
   const routes = accessOf(record).routes.ports.filter(
     (each) => each.protocol === 'tcp' && isPublishedAs(each, port),
   );
-  if (routes.some((route) => route.is_proxied) || (routes.length > 0 && routes.every(isClosedRoute))) return;
+  return routes.some((route) => route.is_proxied) || (routes.length > 0 && routes.every(isClosedRoute));
+}
+
+/** @throws CoveyError `refused` if the port's clients do not pass through HAProxy */
+export function assertProtectablePort(app: string, record: AppRecord, port: number): void {
+  if (isProtectablePort(record, port)) return;
   throw new CoveyError(
     'refused',
     `Cannot protect port ${port} of ${app}: the app does not have that port, or its clients do not pass through HAProxy.`,

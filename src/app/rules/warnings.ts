@@ -1,10 +1,10 @@
-import { accessOf } from '../../../app/entrances/access.ts';
-import type { Entrance } from '../../../app/entrances/entrance.ts';
-import { entrancesAt, listEntrances } from '../../../app/entrances/list.ts';
-import { methodOfRule, rulesForHost } from '../../../app/protection.ts';
-import { type AppRecord, siteUrls } from '../../../app/record.ts';
-import type { Problem } from '../../../lib/problem.ts';
-import { createWarning } from '../../../lib/warnings.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import { accessOf } from '../entrances/access.ts';
+import type { Entrance } from '../entrances/entrance.ts';
+import { entrancesAt, listEntrances } from '../entrances/list.ts';
+import { methodOfRule, rulesForHost } from '../protection.ts';
+import { type AppRecord, siteUrls } from '../record.ts';
 
 /** Returns warnings about what an app's rules do not achieve. */
 export const protectionWarnings = (record: AppRecord): Problem[] => [

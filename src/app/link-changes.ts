@@ -1,12 +1,11 @@
 import { randomBytes } from 'node:crypto';
-import { linkTargetFieldsOf } from '../../app/link-target.ts';
-import { type AppLink, linkAddressOf, linkHostOf } from '../../app/links.ts';
-import type { NamedRecord } from '../../app/record.ts';
-import { findLinkTarget } from '../../cluster/links.ts';
-import { type AppRecords, findApp } from '../../cluster/records.ts';
-import type { LinkRequest__Output as LinkRequest } from '../../generated/covey/v1/LinkRequest.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import { shellQuote } from '../../lib/shell-quote.ts';
+import type { LinkRequest__Output as LinkRequest } from '../generated/covey/v1/LinkRequest.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { shellQuote } from '../lib/shell-quote.ts';
+import type { AppState } from './description/row.ts';
+import { linkTargetFieldsOf } from './link-target.ts';
+import { type AppLink, linkAddressOf, linkHostOf } from './links.ts';
+import type { NamedRecord } from './record.ts';
 
 /** Each link has a socket and sections in HAProxy on every node. */
 const MAX_LINKS = 20;
@@ -18,27 +17,21 @@ type RequestedLink = Pick<LinkRequest, 'target' | 'service' | 'port'>;
  * broken one with the same address is replaced.
  * @throws CoveyError `invalid`, `not-found`, `refused`, or `conflict` if the host name is in use
  */
-export function withRequestedLink(
-  client: NamedRecord,
-  request: RequestedLink,
-  records: AppRecords,
-): { links: AppLink[]; link: AppLink } {
+export function withRequestedLink(client: AppState, target: NamedRecord, request: RequestedLink): AppLink[] {
   const { port } = request;
   if (port < 1 || port > 65_535)
     throw new CoveyError('invalid', `${port} is not a valid port.`, {
       hint: 'Use the port on which the service listens in its container, from 1 to 65535.',
     });
-  const target = findApp(records, request.target);
   if (target.name === client.name)
     throw new CoveyError('invalid', `${client.name} cannot be linked to itself.`, {
       hint: 'The services of one app reach each other by their names.',
     });
   const service = linkedServiceOf(target, request.service);
-  const targetOf = (link: AppLink) => findLinkTarget({ apps: records.readable }, link)?.name;
+  const targetOf = (link: AppLink) => client.targetOf(link)?.name;
   const current = client.record.links ?? [];
   const siblings = current.filter((link) => targetOf(link) === target.name && link.service === service);
-  const same = siblings.find((link) => link.port === port);
-  if (same) return { links: current, link: same };
+  if (siblings.some((link) => link.port === port)) return current;
 
   const host = siblings[0]?.host ?? linkHostOf(target.name, service);
   const rival = current.find((link) => link.host === host && !siblings.includes(link) && targetOf(link));
@@ -61,7 +54,7 @@ export function withRequestedLink(
     port,
     host,
   };
-  return { links: [...others, link], link };
+  return [...others, link];
 }
 
 function linkedServiceOf({ name, record }: NamedRecord, requested: string): string {
@@ -88,13 +81,12 @@ function linkedServiceOf({ name, record }: NamedRecord, requested: string): stri
  * @throws CoveyError `not-found` if none matches
  */
 export function withoutRequestedLinks(
-  { name, record }: NamedRecord,
+  { name, record, targetOf }: AppState,
   { target, service, port }: RequestedLink,
-  records: AppRecords,
 ): AppLink[] {
   const current = record.links ?? [];
   const matches = (link: AppLink) =>
-    (findLinkTarget({ apps: records.readable }, link)?.name ?? link.app) === target &&
+    (targetOf(link)?.name ?? link.app) === target &&
     ['', link.service].includes(service) &&
     [0, link.port].includes(port);
   if (current.some(matches)) return current.filter((link) => !matches(link));

@@ -1,10 +1,10 @@
-import { type AppProtection, clientAddressesOf } from '../../../app/protection.ts';
-import { loadAddressListNames } from '../../../cluster/address-lists.ts';
-import type { Kv } from '../../../consul/kv.ts';
-import { CoveyError } from '../../../lib/errors.ts';
-import type { Problem } from '../../../lib/problem.ts';
-import { createWarning } from '../../../lib/warnings.ts';
-import { isAddressListName } from '../../../render/client-addresses.ts';
+import { type AppProtection, clientAddressesOf } from '../app/protection.ts';
+import type { Kv } from '../consul/kv.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
+import { isAddressListName } from '../render/client-addresses.ts';
+import { loadAddressListNames } from './address-lists.ts';
 
 async function missingLists(
   kv: Pick<Kv, 'get'>,

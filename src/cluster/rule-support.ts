@@ -1,6 +1,6 @@
-import { overlapsOf, type ProtectionRule } from '../../../app/protection.ts';
-import { assertNodesHaveVersion, type ReportedPeer } from '../../../cluster/node-support.ts';
-import { EVERY_SITE } from '../../../render/protection.ts';
+import { overlapsOf, type ProtectionRule } from '../app/protection.ts';
+import { EVERY_SITE } from '../render/protection.ts';
+import { assertNodesHaveVersion, type ReportedPeer } from './node-support.ts';
 
 type Rules = readonly ProtectionRule[] | null | undefined;
 

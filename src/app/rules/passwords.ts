@@ -1,5 +1,5 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
-import { CoveyError } from '../../../lib/errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** Anyone who can read the record can try passwords against the hash, so short ones are rejected. */
 const [MIN_LENGTH, MAX_LENGTH] = [12, 256];
@@ -38,3 +38,6 @@ export async function matchesSitePassword(password: string, hash: string): Promi
   if (prefix !== HASH_PREFIX || stored.length !== 32) return false;
   return timingSafeEqual(await deriveKey(password, salt), stored);
 }
+
+export const isPasswordHash = (text: string): boolean =>
+  new RegExp(`^${HASH_PREFIX}:[\\w-]{22}:[\\w-]{43}$`).test(text);
