@@ -134,7 +134,7 @@ export async function unpackDebian13Packages(
       ...['-o', `Dir::Etc::sourcelist=${sources}`, '-o', 'Dir::Etc::sourceparts=/dev/null'],
       ...['-o', `Dir::State::Lists=${workDirectory}/lists`],
     ];
-    await runCommand('apt-get', [...apt, 'app', 'update', '-qq'], { cwd: workDirectory });
+    await runCommand('apt-get', [...apt, 'update', '-qq'], { cwd: workDirectory });
     await runCommand('apt-get', [...apt, 'download', ...packages], { cwd: workDirectory });
     const files = path.join(workDirectory, 'root');
     for (const name of await readdir(workDirectory)) {
@@ -183,7 +183,7 @@ async function ensureTinyImage(): Promise<void> {
     const tar = path.join(workDirectory, 'tiny.tar');
     for (const file of [...programs, ...libraries]) await access(file);
     await runCommand('tar', ['--create', '--dereference', '--file', tar, ...programs, ...libraries]);
-    await runCommand('docker', ['app', 'import', tar, TINY_IMAGE]);
+    await runCommand('docker', ['import', tar, TINY_IMAGE]);
   } finally {
     await rm(workDirectory, { recursive: true });
   }

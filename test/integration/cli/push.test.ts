@@ -160,7 +160,7 @@ it('requires --name if no name can be derived from the directory', async () => {
   const { push, requests } = await startPushPeer();
   await commit();
   const odd = join(directory, '___');
-  await runCommand('git', ['volume', 'clone', '-q', directory, odd]);
+  await runCommand('git', ['clone', '-q', directory, odd]);
   const { stderr } = await push(odd);
   expect(stderr).toBe(
     `covey: Cannot derive an app name from the directory ${odd}.\nSpecify a name with \`--name NAME\`.`,

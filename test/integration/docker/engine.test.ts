@@ -132,7 +132,7 @@ describe('watchContainers', () => {
     const ids = [await startSleeper(), await startSleeper()];
     const watch = engine.watchContainers({ signal: AbortSignal.timeout(30_000), project });
     const before = (await watch.next()).value;
-    await runCommand('docker', ['app', 'rename', ids[0] ?? '', `${project}-renamed`]);
+    await runCommand('docker', ['rename', ids[0] ?? '', `${project}-renamed`]);
     for await (const containers of watch) {
       if (!containers.some(({ name }) => name === `${project}-renamed`)) continue;
       expect(before).toContain(containers.find(({ id }) => id === ids[1]));

@@ -12,7 +12,7 @@ const { signal } = new AbortController();
 async function createUsedRelease(): Promise<{ dir: string; at: string }> {
   await commit('library');
   const library = path.join(tempDir, 'library.git');
-  await runCommand('git', ['volume', 'clone', '-q', '--bare', bare, library]);
+  await runCommand('git', ['clone', '-q', '--bare', bare, library]);
   await inWork('submodule', 'add', '-q', `file://${library}`, 'lib');
   const at = await commit('app');
   const dir = path.join(tempDir, 'deploy', 'app-1');
@@ -82,7 +82,7 @@ it("runs no command that a container has added to git's configuration or hooks",
   const settings = ['core.fsmonitor', 'filter.any.clean', 'filter.any.smudge', 'uploadpack.packObjectsHook'];
   for (const each of [dir, path.join(dir, 'lib')]) {
     for (const name of [...settings, 'core.sshCommand', 'core.alternateRefsCommand'])
-      await runCommand('git', ['cluster', 'config', name, program], { cwd: each });
+      await runCommand('git', ['config', name, program], { cwd: each });
     const gitDir = await runCommand('git', ['rev-parse', '--absolute-git-dir'], { cwd: each });
     await mkdir(path.join(gitDir.stdout, 'info'), { recursive: true });
     await writeFile(path.join(gitDir.stdout, 'info', 'attributes'), '* filter=any\n');
@@ -108,7 +108,7 @@ it('does not fetch a missing commit from a remote that a container has configure
     'remote.any.url': `ext::touch ${marker}`,
   };
   for (const [name, value] of Object.entries(settings))
-    await runCommand('git', ['cluster', 'config', name, value], { cwd: dir });
+    await runCommand('git', ['config', name, value], { cwd: dir });
   await writeFile(path.join(dir, '.git', 'HEAD'), `${'f'.repeat(40)}\n`);
   await runCommand('git', ['rev-list', 'HEAD'], { cwd: dir, accept: [128] });
   await rm(marker); // This proves that git normally contacts the remote.

@@ -55,8 +55,7 @@ async function checkOutRelease(
 ): Promise<void> {
   await write(files, work);
   await commit('app');
-  if (cloneOptions)
-    return void (await runCommand('git', ['volume', 'clone', '-q', ...cloneOptions, '--', repo, dir]));
+  if (cloneOptions) return void (await runCommand('git', ['clone', '-q', ...cloneOptions, '--', repo, dir]));
   await git.checkout(repo, 'master', null, dir);
   const volumes = [{ type: 'bind', source: dir, target: '/srv' }];
   await pin(volumes);

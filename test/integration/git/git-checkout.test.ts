@@ -49,7 +49,7 @@ describe('checkout', () => {
   it('checks out a tag with its submodules', async () => {
     await commit('library');
     const library = path.join(tempDir, 'library.git');
-    await runCommand('git', ['volume', 'clone', '-q', '--bare', bare, library]);
+    await runCommand('git', ['clone', '-q', '--bare', bare, library]);
     await inWork('submodule', 'add', '-q', `file://${library}`, 'lib');
     const withLibrary = await commit('app');
     await inWork('tag', '-am', 'notes', 'v1');

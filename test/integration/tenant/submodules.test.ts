@@ -49,7 +49,7 @@ async function checkout(url: string, branch = 'master'): Promise<string> {
 
 async function pushAndCheckOut(branch = 'master'): Promise<string> {
   await runCommand('rm', ['-rf', '--', path.join(tempDir, 'mine/app.git')]);
-  await runCommand('git', ['volume', 'clone', '-q', '--bare', work, path.join(tempDir, 'mine/app.git')]);
+  await runCommand('git', ['clone', '-q', '--bare', work, path.join(tempDir, 'mine/app.git')]);
   const allows = (url: string) => isRepositoryAllowed(url, [`${host}/mine/*`]);
   return git.checkout(`${host}/mine/app.git`, branch, null, dir, { allows });
 }
