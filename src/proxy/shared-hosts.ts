@@ -37,9 +37,12 @@ export function addSharedHosts(parts: Parts, view: ClusterView, node: string): v
       .toSorted((a, b) => compareCodeUnits(a.name, b.name))
       .flatMap((app) => servedAddressesOf(app).map((address) => ({ app, address })))
       .filter(({ address }) => address.host === host);
-    // A record that lists a host without having a site there must not change the app that serves it.
-    const serving = sharing.filter(
-      ({ name, record }) => sites.some(({ app }) => app.name === name) || record.urls.includes(host),
+    // A record that lists a host without having a site of its own there must not change the app that serves it.
+    const claims = Map.groupBy(sites, ({ address }) => formatSiteAddress(address));
+    const serving = sharing.filter(({ name, record }) =>
+      sites.some(({ app }) => app.name === name)
+        ? claims.values().some((claimed) => claimed.every(({ app }) => app.name === name))
+        : record.urls.includes(host),
     );
     if (serving.length < 2) continue;
     const isRelayed = areRelayed(sharing);
