@@ -63,10 +63,10 @@ layers.peer = Object.keys(layers);
 layers.cli = ['config', 'generated', 'access', 'drill', 'rpc', 'workflows', 'ui'];
 
 /**
- * `covey check` and `covey up` validate an app without a peer, so they import the code with which
+ * `covey check`, `covey up`, exports and cluster files work on an app's project, so they import the code with which
  * nodes do that. The CLI loads these files on demand.
  */
-const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/|import/)';
+const LOCAL_VALIDATION = '^src/cli/(apps/check[.-]|up/|import/|export/|cluster-file/)';
 
 /** The modules that parse a CADDYFILE or a HAPROXY, or return its contents. */
 const ROUTE_PARSERS = ['^src/render/caddyfile/', '^src/render/haproxy/(binds|definition|describe)[.]ts$'];
@@ -250,7 +250,7 @@ const forbidden = [
     to: {
       path: '^(src|lab|bench|test)/',
       pathNot:
-        '^src/(app/(settings/extension|description/table)|cli/(exit|program)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
+        '^src/(app/(settings/extension|description/table)|cli/(exit|program|cluster-file/schema)|config/(cli-environment|load)|handlers/(metrics/(metrics|node-gauges)|volumes/sets/freeze-times))[.]ts$',
     },
   },
   {

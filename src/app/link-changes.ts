@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import type { LinkRequest__Output as LinkRequest } from '../generated/covey/v1/LinkRequest.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
 import type { AppState } from './description/row.ts';
@@ -10,7 +9,7 @@ import type { NamedRecord } from './record.ts';
 /** Each link has a socket and sections in HAProxy on every node. */
 const MAX_LINKS = 20;
 
-type RequestedLink = Pick<LinkRequest, 'target' | 'service' | 'port'>;
+type RequestedLink = { target: string; service: string; port: number };
 
 /**
  * Returns an app's links with the requested one. An existing link is kept with its host name, and a

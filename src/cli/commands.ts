@@ -45,6 +45,7 @@ const groups: Readonly<Record<string, Entries>> = {
         set: async () => (await import('./apps/set.ts')).setCommand(),
         history: async () => (await import('./status/history.ts')).historyCommand(),
         releases: async () => (await import('./apps/releases.ts')).releasesCommand(),
+        export: async () => (await import('./export/export.ts')).exportCommand(),
         import: async () => (await import('./import/import.ts')).importCommand(),
         adopt: async () => (await import('./up/adopt.ts')).adoptCommand(),
         source: async () => (await import('./up/source-command.ts')).sourceCommand(),
@@ -129,6 +130,8 @@ const groups: Readonly<Record<string, Entries>> = {
       load: async () => (await import('./cluster/cluster.ts')).clusterCommand(),
       subcommands: {
         config: async () => (await import('./config/config.ts')).configCommand(),
+        export: async () => (await import('./cluster-file/commands.ts')).exportClusterCommand(),
+        apply: async () => (await import('./cluster-file/commands.ts')).applyClusterCommand(),
         dns: async () => (await import('./ingress/dns.ts')).dnsCommand(),
         'floating-ip': async () => (await import('./ingress/floating-ip.ts')).floatingIpCommand(),
         ca: async () => (await import('./certificates/ca.ts')).caCommand(),

@@ -67,6 +67,13 @@ export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[
     { status: EXIT_PROBLEMS, meaning: 'problems were found' },
     { status: EXIT_CHECK_NOT_RUN, meaning: 'the check could not run' },
   ],
+  'cluster apply': [
+    { status: 0, meaning: 'the cluster matches the file' },
+    { status: EXIT_PROBLEMS, meaning: 'differences were found with `--plan`, or are left without it' },
+  ],
+  'cluster export': [
+    { status: EXIT_PROBLEMS, meaning: 'an app is missing, because its record is unreadable' },
+  ],
   'cluster config list': settingsFailed,
   'cluster config set': settingsFailed,
   'cluster config remove': settingsFailed,

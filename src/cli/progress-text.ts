@@ -30,7 +30,7 @@ export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTex
   const ifNew = (linesOf: (plan: Plan) => string[]): string[] =>
     shown && isDeepStrictEqual(linesOf(shown), linesOf(plan)) ? [] : linesOf(plan);
   const details = [
-    ...ifNew(({ changes }) => changes.map((change) => sanitizeLine(`  ${settingChangeText(change)}`))),
+    ...ifNew(({ changes }) => changes.map((change) => `  ${sanitizeLine(settingChangeText(change))}`)),
     ...ifNew(serviceChangeLines),
     ...(areEntrancesListed && addsAllEntrances(plan) ? [] : ifNew(entranceChangeLines)),
     ...(hasSteps ? ifNew(stepListLines) : []),

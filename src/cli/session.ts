@@ -28,14 +28,20 @@ const PROBE_TIMEOUT_MS = 5_000;
  * no request is ever sent twice.
  * - `timeoutSignal` aborts both the connection attempts and `work`.
  * - `localPeerOnly` disables the fallback to other nodes, for requests about the connected node.
+ * - `token` replaces the user's credentials.
  */
 export async function withPeer<T>(
   command: Command,
   work: (session: CliSession) => Promise<T>,
-  { timeoutSignal, localPeerOnly = false }: { timeoutSignal?: AbortSignal; localPeerOnly?: boolean } = {},
+  {
+    timeoutSignal,
+    localPeerOnly = false,
+    token,
+  }: { timeoutSignal?: AbortSignal; localPeerOnly?: boolean; token?: string } = {},
 ): Promise<T> {
   const json = isJson(command);
-  const access = await loadPeerAccess(command);
+  const own = await loadPeerAccess(command);
+  const access = token && own.tls ? { ...own, tls: { ca: own.tls.ca, cert: '', key: '', token } } : own;
   const candidates = localPeerOnly ? { ...access, others: async () => [] } : access;
   return await interruptible(async (interrupt) => {
     const signal = timeoutSignal === undefined ? interrupt : AbortSignal.any([interrupt, timeoutSignal]);

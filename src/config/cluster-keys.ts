@@ -29,7 +29,7 @@ export function splitSettingKey(key: string): { group: string; name: string } {
 /** Returns the name of the address list that a key stores, or undefined for any other key. */
 export const addressListNameOf = (key: string): string | undefined => /^addresses\.(.+)$/.exec(key)?.[1];
 
-/** Whether a setting is stored encrypted and never shown. The URL of a webhook often has a token. */
+/** Whether a setting is stored encrypted, and shown only in an admin's export. The URL of a webhook often has a token. */
 export const isSecretSetting = (key: string): boolean =>
   /^(git\.key$|login\.secret$|webhooks\b|registry\.)/.test(key);
 

@@ -1,4 +1,4 @@
-/** The options of the rsync client that receives the files of an import, or an app's last state. */
+/** The options of the rsync client that receives the files of an import or an export, or an app's last state. */
 export const RSYNC_RECEIVER_OPTIONS = [
   '--recursive',
   '--links',
@@ -28,6 +28,9 @@ export const RSYNC_SENDER_ARGUMENTS = [
   '--numeric-ids',
   '--inplace',
 ] as const;
+
+/** Other attributes belong to a host's security modules or file system, and need SYS_ADMIN. */
+export const XATTR_FILTERS = ['+xr user.*', '+xr security.capability', '-xr *'];
 
 /** rsync starts this instead of ssh. It ends when the caller closes the stream, as ssh would. */
 const RELAY_COMMAND = `sh -c 'exec 5<&0; cat <&5 >&4 & exec cat <&3' sh`;

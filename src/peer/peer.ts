@@ -9,6 +9,7 @@ import { containersFeature } from '../handlers/containers/feature.ts';
 import { disksFeature } from '../handlers/disks/feature.ts';
 import { doctorFeature } from '../handlers/doctor/feature.ts';
 import { eventsFeature } from '../handlers/events/feature.ts';
+import { exportFeature } from '../handlers/export/feature.ts';
 import { failoverFeature } from '../handlers/failover/feature.ts';
 import { filesFeature } from '../handlers/files/feature.ts';
 import { followFeature } from '../handlers/follow/feature.ts';
@@ -88,6 +89,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     catalog,
     backups,
     plansFeature(apps, up, volumes, backups),
+    exportFeature(core, secrets, releases, volumes),
     filesFeature(core, operations, releases, tenants, volumes, backups),
     certificates,
     tenants,

@@ -110,6 +110,8 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       id: `${name}-${step}`,
       by: at % 2 ? 'alice' : 'bob',
       coordinator: 'node1',
+      action: '',
+      changes: [],
 
       begun: now - (at * 9 + step * 3 + 1) * HOUR_MS,
       ended: now - (at * 9 + step * 3 + 1) * HOUR_MS + 42_000,
@@ -120,6 +122,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
       fromMaster: operation === 'move' ? 'node3' : master,
       toMaster: master,
       commit: `c0ffee${at}${step}00000`,
+      gitCommit: `c0ffee${at}${step}00000`,
     })),
   );
   const release = (name: string, at: number) => ({

@@ -9,7 +9,7 @@ import { userSettingsOf } from '../model.ts';
 import { type AppRecord, recordSchema } from '../record.ts';
 import { type AppSettings, appSettingsSchema } from '../settings/settings.ts';
 import { concealSettings, defaultOf } from './describe.ts';
-import { withPasswordHashes } from './protect-row.ts';
+import { normalizeRule, withPasswordHashes } from './protect-row.ts';
 import { type AppState, type SettingRow, type WriteContext, withFields } from './row.ts';
 import { type Description, SETTING_ROWS, settingsShape } from './table.ts';
 
@@ -84,7 +84,9 @@ export async function applySettingChanges(
 /** Returns the state whose record has the `x-covey` of its new release. Passwords are stored as hashes. */
 export async function withDeclared(state: AppState, declared: Description = {}): Promise<AppState> {
   const earlier: Description = state.record.declared ?? {};
-  const protect = declared.protect && (await withPasswordHashes(declared.protect, earlier.protect ?? []));
+  const protect =
+    declared.protect &&
+    (await withPasswordHashes(declared.protect.map(normalizeRule), earlier.protect ?? []));
   const stored = { ...concealSettings(declared), ...(protect && { protect }) };
   const isNeeded = Object.keys(stored).length > 0 || state.record.declared;
   return isNeeded ? withFields(state, { declared: stored }) : state;

@@ -82,6 +82,17 @@ const siteOf = (rule: Rule): string =>
 
 const idOf = (rule: Rule): string => (rule.port ? String(rule.port) : siteOf(rule).toLowerCase());
 
+/** Returns a rule as `read` spells it, so that one from `x-covey` equals the stored one. */
+export function normalizeRule(rule: Rule): Rule {
+  const needsSignIn = !rule.port && !rule.public && !rule.from && !rule.password;
+  return {
+    ...rule,
+    ...(!rule.port && { site: siteOf(rule) }),
+    ...(rule.from && { from: parseClientAddresses(rule.from) }),
+    ...(needsSignIn && { 'sign-in': true }),
+  };
+}
+
 /** Returns the sites that a value of `protect` restricts. */
 export const restrictedSitesIn = (rules: readonly Rule[] | null | undefined): string[] =>
   (rules ?? []).flatMap((rule) => (rule.port || rule.public ? [] : siteOf(rule)));

@@ -133,17 +133,19 @@ export const PROJECT_ROWS = {
     write: (state, profiles = []) => withProject(state, { profiles }),
   }),
   domains: listRow({
-    help: 'The domains of the app, each as HOST[/PATH][=SERVICE[:PORT]].',
+    help: 'The domains of the app, each as HOST[/PATH][=SERVICE[:PORT]]. With `[]`, it gets no default domain.',
     example: '[shop.example.com, "shop.example.com/api=api:3000"]',
     guide: 'domains',
     flag: ['--domain <domain>', 'serve the app at HOST[/PATH][=SERVICE:PORT] (repeatable)'],
     schema: z.array(z.string().superRefine(refineWith(parseDomain))),
-    read: (state) =>
-      unlessEmpty(
-        settingsOf(state)
-          .domains.filter((each) => !each.optional || state.record.domains.includes(domainAddress(each)))
-          .map(formatDomain),
-      ),
+    read: (state) => {
+      const { domains } = settingsOf(state);
+      const served = domains.filter(
+        (each) => !each.optional || state.record.domains.includes(domainAddress(each)),
+      );
+      // Without the empty list, a new app from this description would be served under the base domain.
+      return state.record.settings && domains.length === 0 ? [] : unlessEmpty(served.map(formatDomain));
+    },
     write: withDomains,
   }),
   unpublish: listRow({
@@ -157,7 +159,7 @@ export const PROJECT_ROWS = {
   }),
   'ignore-labels': listRow({
     help: "Labels of another proxy that the app's sites do without.",
-    example: '[traefik.http.routers.web.middlewares]',
+    example: '[traefik.http.routers.web.middlewares=gzip@file]',
     guide: 'existing-proxy',
     flag: ['--ignore-label <name>', 'serve the sites without this proxy label; "" for none (repeatable)'],
     schema: texts,

@@ -5,7 +5,7 @@ import { runCommand } from '../../lib/command.ts';
 import { createSshLogin, sshArguments } from '../cluster/ssh.ts';
 import { createSshSocketDir } from '../cluster/ssh-session.ts';
 
-const STREAM_SETTINGS = {
+export const STREAM_SETTINGS = {
   stdin: 'pipe',
   stdout: 'pipe',
   stderr: 'pipe',

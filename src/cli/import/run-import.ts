@@ -1,4 +1,3 @@
-import { posix } from 'node:path';
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { assertCanConfirm } from '../operate.ts';
@@ -12,23 +11,18 @@ import { checkCopyTools } from './copy/host-tools.ts';
 import type { HostContainer } from './discover/containers.ts';
 import { discoverProject } from './discover/discover.ts';
 import type { ImportFlags } from './flags.ts';
+import { parseImportLocation } from './location.ts';
 import { type ImportPlan, planImport } from './plan/plan-import.ts';
 import { reviewImport } from './plan/review.ts';
 import { connectRemoteHost } from './remote.ts';
 import { type ImportResult, INCONSISTENT_COPY, reportImport } from './report.ts';
 import { recoveryStepsOf, settleEarlierStop } from './resume.ts';
 import { cutOver, resumableError } from './transfer/cutover.ts';
+import { replicateWholeMounts, startImportedApp } from './transfer/finish.ts';
 import { type OldApp, openOldApp } from './transfer/old-app.ts';
 import { MAX_PAUSE_SECONDS, whilePaused } from './transfer/pause.ts';
 import type { Reconnect } from './transfer/start-outcome.ts';
-import {
-  copyAfterStop,
-  createDataRounds,
-  createImportedApp,
-  type DataRounds,
-  replicateWholeMounts,
-  startImportedApp,
-} from './transfer/transfer.ts';
+import { copyAfterStop, createDataRounds, createImportedApp, type DataRounds } from './transfer/transfer.ts';
 
 /** Runs `covey app import`. */
 export async function runImport(command: Command, typed: string, flags: ImportFlags): Promise<void> {
@@ -140,35 +134,6 @@ async function confirmImport(
   if (!flags.rehearse || pause || data.copies.length === 0) return { pause };
   const offer = `A copy of a running database may be corrupt. Pause the original for the last round (at most ${MAX_PAUSE_SECONDS} s)?`;
   return { pause: await askYesOrNo(prompt, offer, false) };
-}
-
-/** A directory on another machine. */
-interface ImportLocation {
-  /** The destination for `ssh`. */
-  destination: string;
-  /** Absolute, or relative to the user's home directory. */
-  directory: string;
-}
-
-const URL_FORM = /^(ssh:\/\/[^/]+?):?(\/.*)$/s;
-const SCP_FORM = /^([^@:/[\]]+@)?(?:\[([^\]]+)\]|([^@:/[\]]+)):(?!\/\/|\d+:)(.+)$/s;
-
-/**
- * Parses `[USER@]HOST:DIRECTORY` or `ssh://[USER@]HOST[:PORT]/DIRECTORY`.
- * @throws CoveyError `invalid`
- */
-export function parseImportLocation(text: string): ImportLocation {
-  const [, url, urlPath] = URL_FORM.exec(text) ?? [];
-  const [, user = '', address, host, scpPath] = SCP_FORM.exec(text) ?? [];
-  const directory = urlPath?.replace(/^\/~/, '~') ?? scpPath;
-  if (directory === undefined || /\p{Cc}/u.test(text))
-    throw new CoveyError('invalid', `${JSON.stringify(text)} does not name a host and a directory.`, {
-      hint: 'Use the form `user@host:/srv/shop`, or `ssh://user@host:2222/srv/shop` for another port.',
-    });
-  return {
-    destination: url ?? `${user}${address ?? host}`,
-    directory: posix.normalize(directory.replace(/^~(\/|$)/, './')).replace(/(?<=.)\/$/, ''),
-  };
 }
 
 type ImportOutcome = Pick<ImportResult, 'downtime' | 'isConsistent' | 'killed'>;

@@ -59,7 +59,7 @@ export async function analyzeDirectory(
   const set = parseSettingChanges(flagged.settings);
   const current = await withReleaseChanges(app.name, app.stored && settingsOfReply(app.stored), set);
   const requested = { ...flagged, project: selectProject(flags, current) };
-  const variables = await readLocalVariables(root, changeSettings(current, requested), flags, signal);
+  const variables = await readLocalVariables(root, changeSettings(current, requested), flags, signal, set);
 
   const analyze = async (changes: DirectoryAnalysis['changes']): Promise<DirectoryAnalysis> => {
     const { name, driver, owner, limits, baseDomain } = app;
@@ -72,7 +72,8 @@ export async function analyzeDirectory(
       whole_mounts: !app.isImport,
       stores_configs: !app.isImport,
     };
-    const settings = baseDomain ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
+    const settings =
+      baseDomain && !set.domains ? withDefaultDomain(changed, `${name}.${baseDomain}`) : changed;
     const protectedSites = [
       ...(app.stored?.protectedSites ?? []),
       ...restrictedSitesIn(set.protect),

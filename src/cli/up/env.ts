@@ -12,7 +12,7 @@ import { addSettingChangeFlags, runSettingsChange } from './change.ts';
 import { parseAssignment, toRequestVariables } from './variable-arguments.ts';
 
 const help = `
-covey stores variables encrypted, and never shows their values. They fill
+covey stores variables encrypted, and only an export has their values. They fill
 \${NAME} in the compose file. SERVICE:NAME is passed directly to one service.
 Each change deploys the app's running commit with the new values. It creates a
 release, so \`covey rollback --code-only\` undoes it.

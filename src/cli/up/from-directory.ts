@@ -3,15 +3,16 @@ import { otherAppError } from '../../access/deploy-token.ts';
 import type { PathSetting } from '../../app/settings/settings.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../generated/covey/v1/SettingsReply.ts';
+import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import { acceptWarnings, splitAcceptedWarnings } from '../../lib/accepted-warnings.ts';
 import { formatSize } from '../../lib/bytes.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { assertCanConfirm } from '../operate.ts';
 import { countText, indentMessage, printJson, sanitizeLine } from '../output.ts';
 import { terminalPrompt } from '../prompt.ts';
 import { type CliSession, interruptible, withPeer } from '../session.ts';
-import { analyzeDirectory, type DirectoryAnalysis } from './analyze.ts';
+import { type AnalyzedApp, analyzeDirectory, type DirectoryAnalysis } from './analyze.ts';
 import { deployWithSettings, printLocalWarnings, printNote } from './deploy.ts';
 import { assertSeedsAreIdle } from './live-data.ts';
 import { type DirectoryInVolume, describeLocalDataChanges } from './local-data-changes.ts';
@@ -23,10 +24,10 @@ import { describeOtherOrigin, describeOtherSource, storedOriginsOf } from './ori
 import { sourceHistoryOf } from './pushed-source.ts';
 import { askAboutSharedStorage } from './questions.ts';
 import { ignoredShellWarnings } from './shell-variables.ts';
-import { defaultAppName, openSource } from './source.ts';
+import { type DirectoryToDeploy, defaultAppName, openSource } from './source.ts';
 import { confirmReplacement, findUpTarget, placementRequestOf, type UpTarget } from './target.ts';
 import type { UpFlags } from './up-flags.ts';
-import { type PreparedUpload, prepareUpload } from './upload/prepare-upload.ts';
+import { type PreparedUpload, prepareUpload, scanUpload } from './upload/prepare-upload.ts';
 import { sendUpload } from './upload/send-upload.ts';
 import { isStoredIn, type StoredData, uploadPathsOf } from './upload-selection.ts';
 
@@ -52,11 +53,8 @@ export async function upFromDirectory(
     const baseDomain = stored
       ? ''
       : (await connection.call(clusterMethods.BaseDomain, {}, { signal })).domain;
-    const analysis = await analyzeDirectory(
-      source,
-      { name: target.name, driver: defaultDriver, stored, owner, baseDomain, prompt },
-      signal,
-    );
+    const app = { name: target.name, driver: defaultDriver, stored, owner, baseDomain, prompt };
+    const analysis = await analyzeDirectory(source, app, signal);
     assertDeployable(analysis);
     printLocalWarnings(
       session,
@@ -65,6 +63,10 @@ export async function upFromDirectory(
     );
     if (stored === undefined) assertCanConfirm(flags);
     const { root } = source;
+    if (source.isExport && (await needsImport(root, analysis, target, signal))) {
+      const { upLargeExport } = await import('../export/large-export.ts');
+      return await upLargeExport(session, source, { app, flags });
+    }
     // This comes first, so that a file edited during the upload is never treated as deployed.
     const uploadWithoutData = await commitWithoutData(root, analysis, stored, signal);
     const { prepared, inVolumes, envInBuilds } = await prepareDirectory(root, analysis, stored, signal);
@@ -113,6 +115,19 @@ export async function upFromDirectory(
       throw await withPlainAppName(thrown, target.name, session);
     });
   });
+}
+
+/** Whether a new app's data exceeds the limits of an upload, or its earlier copy was interrupted. */
+async function needsImport(
+  root: string,
+  analysis: DirectoryAnalysis,
+  { existing }: UpTarget,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (existing) return Boolean(existing.app.importing);
+  const paths = await uploadPathsOf(root, analysis, undefined);
+  await assertSeedsAreIdle(root, paths.data, signal);
+  return (await scanUpload(root, paths, signal).catch(ignoreCode('refused'))) === undefined;
 }
 
 /** Returns the tenant whose rules apply to the app, if there is one. */
@@ -219,4 +234,25 @@ async function commitWithoutData(
     paths: [...(existing?.paths ?? []), ...seeded.map(({ path }) => ({ path, use: 'data' }))],
   });
   return (await prepareUpload(root, selection, signal)).commit;
+}
+
+/** Analyzes a directory without questions or output. `upload` sends it, and returns the fields that deploy it. */
+export async function prepareSource(source: DirectoryToDeploy, app: AnalyzedApp, signal: AbortSignal) {
+  const { root, extension } = source;
+  const { name, stored } = app;
+  const analysis = await analyzeDirectory(source, app, signal);
+  assertDeployable(analysis);
+  const uploadWithoutData = await commitWithoutData(root, analysis, stored, signal);
+  const { prepared, envInBuilds } = await prepareDirectory(root, analysis, stored, signal);
+  const upload = async (session: CliSession): Promise<UpRequest> => {
+    const origins = withOrigin(await readLocalOrigin(root, prepared.digest, signal), storedOriginsOf(stored));
+    const { commit } = await sendUpload(prepared, { app: name }, session);
+    return {
+      ...placementRequestOf({}, stored ? {} : extension),
+      source: { upload: commit, envInBuilds, origins },
+      uploadWithoutData,
+      paths: pathChoicesOf(analysis),
+    };
+  };
+  return { analysis, prepared, upload };
 }

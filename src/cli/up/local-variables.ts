@@ -1,5 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { HIDDEN } from '../../app/description/row.ts';
+import type { Description } from '../../app/description/table.ts';
 import { isServiceVariable, splitVariableName } from '../../app/settings/service-variables.ts';
 import type { AppSettings } from '../../app/settings/settings.ts';
 import type { AppVariable } from '../../app/settings/variables.ts';
@@ -31,12 +33,22 @@ export interface LocalVariables {
   problems: string[];
 }
 
+/** Returns the variables that `--set` gives a value. */
+function variablesOfSettings({ variables, 'env-files': files }: Description) {
+  return Object.entries({ ...files, '': variables ?? {} }).flatMap(([file, values]) =>
+    Object.entries(values).flatMap(([name, value]) =>
+      value === HIDDEN || value === null ? [] : { name, file, value: `${value}` },
+    ),
+  );
+}
+
 /** Errors: `invalid` or `not-found` for a flag, `unavailable` if compose is missing. */
 export async function readLocalVariables(
   root: string,
   settings: AppSettings,
   flags: VariableFlags,
   signal: AbortSignal,
+  set: Description = {},
 ): Promise<LocalVariables> {
   const named = await readFlagVariables(flags, signal);
   const generate = generatedNames(flags);
@@ -48,7 +60,7 @@ export async function readLocalVariables(
       readProjectVariables(root, settings, signal, env),
     ]).catch(async (thrown) => Promise.reject(await explainMissingCompose(thrown, signal)));
   const [files = [], fromFiles = []] = (await collectProblem(problems, read)) ?? [];
-  const known = [...fromFiles, ...named];
+  const known = [...fromFiles, ...named, ...variablesOfSettings(set)];
   const flagFiles = await Promise.all((flags.envFile ?? []).map((file) => realpath(file)));
   const variablesOf = (path: string) => toRequestVariables(fromFiles.filter(({ file }) => file === path));
   return {

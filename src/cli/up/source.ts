@@ -6,10 +6,11 @@ import { appNameFrom } from '../../app/settings/name.ts';
 import { loadToolEnvironment } from '../../config/cli-environment.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import { readProjectVariables } from '../../docker/compose/env-files.ts';
-import { asCoveyError } from '../../lib/errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { ifExists } from '../../lib/files.ts';
 import { explainMissingCompose, loadLocalModel } from '../apps/check-model.ts';
 import { COMPOSE_FILE } from '../apps/ignored-files.ts';
+import { readExportMarker } from '../export/marker.ts';
 import type { ProjectFlags, SettingsFlags } from './flags.ts';
 import {
   findSourceDirectory,
@@ -23,6 +24,8 @@ export interface DirectoryToDeploy extends SourceDirectory {
   /** `path` is relative to the root, and each file is relative to `path` or else the root. */
   flags: SettingsFlags & { yes?: boolean; set?: string[] };
   extension: CoveyExtension;
+  /** True if `covey app export` has written the directory. */
+  isExport?: boolean;
 }
 
 /** Errors: `not-found` for a missing directory, and `invalid` for a flag. */
@@ -32,8 +35,16 @@ export async function openSource(
   signal: AbortSignal,
 ): Promise<DirectoryToDeploy> {
   const directory = await findSourceDirectory(argument, typed);
-  const flags = await withRelativePaths(typed, directory.root);
-  return { ...directory, flags, extension: await readCoveyExtension(directory.root, flags, signal) };
+  // An export also has a compose file for a machine without covey.
+  const exported = typed.file || typed.path ? undefined : await readExportMarker(directory.root);
+  if (exported?.isComplete === false)
+    throw new CoveyError('refused', `The export in ${directory.root} is incomplete.`, {
+      hint: 'Run the same `covey app export APP DIR` again.',
+    });
+  const selected = exported ? { ...typed, path: exported.path, file: exported.files } : typed;
+  const flags = await withRelativePaths(selected, directory.root);
+  const extension = await readCoveyExtension(directory.root, flags, signal);
+  return { ...directory, flags, extension, ...(exported && { isExport: true }) };
 }
 
 /** Errors: `invalid` if the directory's name is needed and does not yield a name. */

@@ -30,6 +30,7 @@ import type {
   BuildableModel,
   ComposeRunOptions,
   OpenedRelease,
+  ReleaseSource,
   RunCompose,
   RunnableModel,
 } from './opened-release.ts';
@@ -178,6 +179,8 @@ export interface Compose {
     project: string,
     options?: DockerCallOptions,
   ): Promise<{ values: ReadonlyMap<string, string>; builtIn: string[] }>;
+  /** Returns the files and the model of a release with settings, or undefined for any other. */
+  source(dir: string, project: string, options?: DockerCallOptions): Promise<ReleaseSource | undefined>;
   /** Returns the images of the services that `up` starts. */
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
   /**
@@ -515,6 +518,8 @@ export function createCompose(settings: ComposeSettings = {}): Compose {
         'COMPOSE_PROJECT_NAME',
       ],
     }),
+
+    source: async (dir, project, options = {}) => await (await open(dir, project, options)).source?.(),
 
     withSecrets: (dir, project, work, options) => withFiles(dir, project, () => work(), options),
 

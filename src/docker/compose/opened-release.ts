@@ -1,6 +1,7 @@
 import type { ProjectModel } from '../../app/compose/model.ts';
 import type { CommandOptions, CommandResult } from '../../lib/command.ts';
 import type { LoadOptions } from './load-model.ts';
+import type { OpenedProject } from './settings/load.ts';
 
 export interface ComposeRunOptions
   extends Pick<CommandOptions, 'signal' | 'onLine' | 'env' | 'input' | 'timeoutMs' | 'redact'>,
@@ -23,6 +24,9 @@ export interface RunnableModel {
 /** `run` does not redact the output, and needs the model as its `input`. */
 export type BuildableModel = { model: ProjectModel; redact: Redact; run: RunCompose };
 
+/** In the model, `$` is not escaped. */
+export type ReleaseSource = Pick<OpenedProject, 'scan' | 'envFiles'> & { model: ProjectModel };
+
 /**
  * A release directory, opened for one call of `Compose`. It hides whether the app has settings. In
  * all models except `config`, `$` is escaped.
@@ -37,6 +41,8 @@ export interface OpenedRelease {
   }): Promise<RunnableModel & { config: ProjectModel }>;
   /** Returns the variables that fill `${…}`, without reading a compose file. */
   values(): Promise<ReadonlyMap<string, string>>;
+  /** Reads the source with the settings applied. Absent without settings. */
+  source?(): Promise<ReleaseSource>;
   /** Returns the services that run, as pinned if the release is. Their values may be concealed. */
   structure(): Promise<ProjectModel>;
   /**

@@ -14,7 +14,7 @@ import type { BackupStore } from './store/store.ts';
 import { listStoredBackups } from './stored-backups.ts';
 
 /** Access to the backups in the store, from any node. */
-export interface BackupCatalog extends Pick<BackupStore, 'find' | 'set' | 'remove'> {
+export interface BackupCatalog extends Pick<BackupStore, 'find' | 'open' | 'set' | 'remove'> {
   /** Returns the backups of an app, or of all apps if `app` is empty, oldest first. */
   list(app: string, signal: AbortSignal): Promise<AppBackup[]>;
   /** Reads a path of a backup. The path starts with the full name of a volume. */
@@ -34,6 +34,7 @@ export function createBackupCatalog(
 ): BackupCatalog {
   return {
     find: backupStore.find,
+    open: backupStore.open,
     set: backupStore.set,
     remove: backupStore.remove,
     own,

@@ -24,7 +24,10 @@ export function configHandlers(
 ): Pick<RpcHandlers['Cluster'], 'Config' | 'SetConfig' | 'BaseDomain'> {
   const { kv, store } = deps;
   return {
-    Config: (_request, { signal }) => describeSettings(deps, signal),
+    Config: async ({ reveal }, { caller, signal }) => {
+      if (reveal) assertRole({ does: 'read secret settings', staff: ADMINS_ONLY }, caller);
+      return await describeSettings(deps, signal, reveal);
+    },
     SetConfig: async (change, { caller, signal }) => {
       await store.change(change, caller.name, signal);
       return await describeSettings(deps, signal);
@@ -41,8 +44,15 @@ export function configHandlers(
   };
 }
 
-async function describeSettings(deps: ConfigHandlerDeps, signal: AbortSignal): Promise<ConfigReply> {
+async function describeSettings(
+  deps: ConfigHandlerDeps,
+  signal: AbortSignal,
+  reveal = false,
+): Promise<ConfigReply> {
   const { settings } = await deps.store.list(signal);
+  const revealed = new Map<string, string>();
+  for (const [key, stored] of reveal ? Object.entries(settings) : [])
+    revealed.set(key, await deps.store.reveal(key, stored, signal));
   const members = (await deps.members()).filter(({ state }) => state !== 'left');
   const reports = members
     .toSorted((a, b) => a.name.localeCompare(b.name))
@@ -64,7 +74,8 @@ async function describeSettings(deps: ConfigHandlerDeps, signal: AbortSignal): P
           source: 'default',
           value: DEFAULT_CATALOGS[key] ?? formatConfigValue(defaults, key),
         };
-      return { key, secret, source: 'cluster', value: stored.value, changed: stored.changed, by: stored.by };
+      const value = revealed.get(key) ?? stored.value;
+      return { key, secret, source: 'cluster', value, changed: stored.changed, by: stored.by };
     }),
     nodes: await Promise.all(reports),
   };

@@ -16,4 +16,4 @@ export {
 export { siteHeadersOf } from './isolated-copies/observe-copy.ts';
 export { countFiles, type FileTotals, formatProbedPage, probePage } from './isolated-copies/probes.ts';
 export { cloneLocalApp, currentContentsOf, type LocalAppDeps } from './isolated-copies/replica-contents.ts';
-export { parseCallRequest } from './start-message.ts';
+export { parseCallRequest, readStartMessage } from './start-message.ts';

@@ -2,11 +2,11 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The kind of call, for error messages. */
-export type StreamCallName = 'exec' | 'run' | 'port forward' | 'copy';
+export type StreamCallName = 'export' | 'exec' | 'run' | 'port forward' | 'copy';
 
 export const serviceNameSchema = z.string().regex(/^[A-Za-z0-9._-]{1,128}$/, 'must be the name of a service');
 
-const requestOf = (call: StreamCallName): string => `${call === 'exec' ? 'an' : 'a'} ${call} request`;
+const requestOf = (call: StreamCallName): string => `${call.startsWith('e') ? 'an' : 'a'} ${call} request`;
 
 /**
  * Reads and validates the `start` field in the first message of a request stream. The caller reads

@@ -54,6 +54,8 @@ const AUDITED_CALLS: {
   SetSecret: ({ app, repo, name }) => ['secret set', app || repo, name],
   RemoveSecret: ({ app, repo, name }) => ['secret remove', app || repo, name],
   RotateSecrets: () => ['secret rotate'],
+  Config: ({ reveal }) => reveal && ['read secrets', 'settings'],
+  BackupStore: ({ reveal }) => reveal && ['read secrets', 'backup store'],
   Reveal: ({ app }) => ['read secrets', app],
   Follow: ({ app, off }) => [off ? 'follow off' : 'follow on', app],
 };

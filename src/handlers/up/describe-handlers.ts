@@ -46,16 +46,21 @@ export function describeHandler(deps: DescribeDeps): RpcHandlers['Cluster']['Des
     const describe = async (state: AppState): Promise<AppDescription> => {
       const { name, record } = state;
       const wanted = compare.find((each) => each.app === name);
-      const { source } = record.settings ?? {};
+      const { source, paths = [] } = record.settings ?? {};
+      const secrets = caller.role === 'viewer' ? [] : await listSecrets(deps, state, signal);
       return {
         app: name,
         owner: record.owner ?? '',
         hasSettings: userSettingsOf(record) !== undefined,
         isPreview: Boolean(record.trial),
         settings: JSON.stringify(concealSettings(storedSettingsOf(state))),
+        secrets,
+        dataPaths: paths.flatMap(({ path, use }) =>
+          path.startsWith('./') && ['data', 'cache'].includes(use) ? path : [],
+        ),
         ...(source?.kind === 'upload' && { upload: sourceMessageOf(source) }),
         ...(app !== '' && { rows: rowsOf(state) }),
-        ...(wanted && { changes: await findChanges(deps, state, wanted, { ...context, signal }) }),
+        ...(wanted && { changes: await findChanges(deps, state, wanted, { ...context, signal, secrets }) }),
       };
     };
     return {
@@ -89,7 +94,7 @@ async function findChanges(
   deps: DescribeDeps,
   listed: AppState,
   { settings, secrets }: WantedApp,
-  context: WriteContext & { signal: AbortSignal },
+  context: WriteContext & { signal: AbortSignal; secrets: readonly string[] },
 ): Promise<SettingChange[]> {
   const wanted = parseSettingChanges(settings);
   const state =
@@ -108,7 +113,7 @@ async function findChanges(
     ...effectiveSettingsOf(changed),
     ...blocked,
   });
-  const stored = await loadSecrets(deps, state, context.signal);
+  const stored = await loadSecrets(deps, state, context.secrets, context.signal);
   const given = Object.keys(secrets);
   const secretChange = {
     key: 'secrets',
@@ -132,14 +137,23 @@ async function withValues(
   };
 }
 
-async function loadSecrets(
+async function listSecrets(
   { vault }: DescribeDeps,
   { name: app, record: { owner } }: AppState,
   signal: AbortSignal,
 ) {
+  return [...(await vault.list({ app, owner }, signal)).keys()].filter((name) => !isVariableVersion(name));
+}
+
+async function loadSecrets(
+  { vault }: DescribeDeps,
+  { name: app, record: { owner } }: AppState,
+  names: readonly string[],
+  signal: AbortSignal,
+) {
   const values = new Map<string, Buffer>();
-  for (const name of (await vault.list({ app, owner }, signal)).keys()) {
-    const stored = isVariableVersion(name) ? undefined : await vault.find({ app, owner, name }, signal);
+  for (const name of names) {
+    const stored = await vault.find({ app, owner, name }, signal);
     if (stored) values.set(name, await vault.open({ app, owner, name }, stored, signal));
   }
   return values;
@@ -156,7 +170,9 @@ export function revealHandler(deps: DescribeDeps): RpcHandlers['Cluster']['Revea
     const state = await withValues(deps, listed, signal);
     return {
       settings: Buffer.from(JSON.stringify(storedSettingsOf(state))),
-      secrets: Object.fromEntries(await loadSecrets(deps, state, signal)),
+      secrets: Object.fromEntries(
+        await loadSecrets(deps, state, await listSecrets(deps, state, signal), signal),
+      ),
     };
   };
 }

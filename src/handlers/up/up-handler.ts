@@ -249,7 +249,10 @@ async function resolveUp(
   let chosen = chooseNodes(request, current, candidates, needs);
   const { master, slave } = chosen;
 
-  const defaultHost = existing ? undefined : await defaultHostFor(deps.kv, { app, owner, records }, signal);
+  const defaultHost =
+    existing || request.changes.domains
+      ? undefined
+      : await defaultHostFor(deps.kv, { app, owner, records }, signal);
   return {
     spec: {
       identity,

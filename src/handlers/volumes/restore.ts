@@ -181,14 +181,14 @@ export function upToCompleteSet(
 }
 
 export function snapshotHandler(deps: EngineContext): RpcHandlers['Cluster']['Snapshot'] {
-  return ({ app, volumes, stop, wait, planOnly }, call) =>
+  return ({ app, volumes, stop, expires, wait, planOnly }, call) =>
     operateOnMaster(deps, { app, kind: 'snapshot', wait, planOnly }, call, (found) =>
       planSnapshot({
         ...found,
         volumes: resolveAppVolumes(found.existing, volumes),
         stop,
         // No quota limits a tenant's snapshots.
-        isManual: !found.existing.record.owner,
+        isManual: !expires && !found.existing.record.owner,
       }),
     );
 }

@@ -1,5 +1,6 @@
 import { chmod, chown } from 'node:fs/promises';
 import { join } from 'node:path';
+import { dump, load } from 'js-yaml';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { must, NODES, record, runOn } from '../support.ts';
 import {
@@ -80,6 +81,27 @@ it('deploys new code and variables with a second `up`, and does not seed the dat
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(SECOND_PASSWORD);
 });
 
+it('changes a setting through the cluster file, and the history says so', async () => {
+  const { apps } = load((await laptop.attempt('', ['cluster', 'export'])).stdout);
+  expect(apps[APP]).toMatchObject({
+    source: `./${APP}`,
+    'env-files': { '.env': { PASSWORD: `\${NOTES_PASSWORD}` } },
+  });
+  const apply = async (settings: object, ...flags: string[]) => {
+    await laptop.write('', {
+      'cluster.yaml': dump({ apps: { ...apps, [APP]: { ...apps[APP], ...settings } } }),
+    });
+    return await laptop.attempt('', ['cluster', 'apply', 'cluster.yaml', ...flags]);
+  };
+  expect(await apply({}, '--plan')).toMatchObject({ exitCode: 0 });
+  const changed = { 'failover-test': '30d' };
+  expect(await apply(changed, '--plan')).toMatchObject({ exitCode: 1 });
+  expect(await apply(changed)).toMatchObject({ exitCode: 0 });
+  expect(await laptop.covey('', 'app', 'history', APP)).toMatch(
+    /set failover-test .*\n +failover-test: - off, \+ 30d/,
+  );
+});
+
 it("runs a one-off command on the app's data", async () => {
   expect(await laptop.covey(APP, 'run', APP, 'web', '--', 'cat', '/data/notes')).toContain('text=written');
 });
@@ -145,6 +167,7 @@ it('restores the data and the variables from a backup, after the app and its sna
   expect(await fetchPage('node1', HOST, '/notes')).toBe('seeded\ntext=written\n');
   expect(await inContainer(`cat ${markers}`)).toBe('kept\nkept\nkept\n');
   expect(await inContainer('echo "$DATABASE_URL"')).toContain(FIRST_PASSWORD);
+  expect(await laptop.covey('', 'cluster', 'export')).toContain('failover-test: 30d');
 });
 
 it('stores no value of a variable in Consul, in logs or in files of a node', async () => {

@@ -38,6 +38,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'app maintenance app': 'app maintenance on APP',
   'app migrate source': 'app migrate APP blog --yes',
   'app migrate target': 'app migrate blog APP --yes',
+  'app export app': 'app export APP /nonexistent/export',
   'app set app': 'app set APP durable=true --yes',
   'app link app': 'app link APP blog 5432 --plan',
   'app link target': 'app link blog APP 5432 --plan',

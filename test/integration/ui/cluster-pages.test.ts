@@ -15,7 +15,12 @@ test('the activity page filters by outcome, and requests the history of a select
   await ui.select('App', 'shop_main.41111');
   await ui.click('Clear the filters');
   await ui.waitForText('3 of 3 operations');
-  expect(ui.requests.History).toContainEqual({ app: 'shop_main.41111', limit: 1000, withAudit: true });
+  expect(ui.requests.History).toContainEqual({
+    app: 'shop_main.41111',
+    until: '',
+    limit: 1000,
+    withAudit: true,
+  });
 });
 
 describe('nodes', () => {

@@ -238,3 +238,28 @@ test('a tenant with a quota confirms the name before the upload, and sees only a
   await shows('photos:3');
   expect(await page.$('option[value=node2]')).toBeNull();
 });
+
+test('changes any setting that the peer describes', async () => {
+  const row = {
+    key: 'backup',
+    value: '{every: 1d}',
+    items: ['{every: 1d}'],
+    example: '{}',
+    isChangeable: true,
+    deploys: true,
+  };
+  const { page, fill, click, shows, sent, submit, errors } = await openPage(
+    `#/app/${app}/settings`,
+    undefined,
+    ({ responses }) => {
+      responses.Describe = () => ({ apps: [{ app, rows: [row] }] });
+    },
+  );
+  await shows('{every: 1d}');
+  await click('Edit backup');
+  await fill('Value', 'every: 6h');
+  expect(await findAccessibilityViolations(page)).toEqual([]);
+  await submit('Save');
+  expect(sent.Up).toMatchObject({ app, settings: 'backup:\n  every: 6h' });
+  expect(errors).toEqual([]);
+});

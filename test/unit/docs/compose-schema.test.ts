@@ -1,7 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { COMPOSE_SCHEMA_FILE, composeJsonSchema } from '../../../docs/generate/compose-schema.ts';
+import {
+  CLUSTER_SCHEMA_FILE,
+  COMPOSE_SCHEMA_FILE,
+  clusterJsonSchema,
+  composeJsonSchema,
+} from '../../../docs/generate/compose-schema.ts';
 import { root } from '../../../docs/generate/root.ts';
 
 const shipped = JSON.parse(readFileSync(`${root}${COMPOSE_SCHEMA_FILE}`, 'utf8'));
@@ -23,4 +28,11 @@ test.each([
 ])('the JSON Schema validates a compose file with %s', (_, extension, isValid) => {
   const file = { services: { web: { image: 'nginx' } }, ...(extension && { 'x-covey': extension }) };
   expect(z.fromJSONSchema(shipped).safeParse(file).success).toBe(isValid);
+});
+
+test('the npm package contains the current JSON Schema of cluster files', () => {
+  expect(JSON.parse(readFileSync(`${root}${CLUSTER_SCHEMA_FILE}`, 'utf8')), 'Run `npm run docs`').toEqual(
+    clusterJsonSchema(),
+  );
+  expect(JSON.parse(readFileSync(`${root}package.json`, 'utf8')).files).toContain(CLUSTER_SCHEMA_FILE);
 });

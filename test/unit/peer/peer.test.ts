@@ -34,9 +34,9 @@ test('the peer uses the access rules that the access tests check', () => {
   expect(Object.assign({}, ...features.map(({ rules }) => rules))).toEqual(ACCESS_RULES);
 });
 
-test('the assembled Cluster handlers are behind their access rules', () => {
+test('the assembled Cluster handlers are behind their access rules', async () => {
   const call = { signal: core.signal, caller: { name: 'anna', role: 'viewer' } } as const;
-  expect(() => handlers.Cluster.Tokens({ user: '' }, call)).toThrow('may not list tokens');
+  await expect(handlers.Cluster.Tokens({ user: '' }, call)).rejects.toThrow('may not list tokens');
 });
 
 test.each([

@@ -1,4 +1,3 @@
-import { RELAY_HOST_SUFFIX } from '../../../src/render/haproxy/shared-hosts.ts';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
@@ -82,10 +81,7 @@ function caddyWithout(app: string, { caddyfile }: Live): string {
   return printCaddyfile({
     ...file,
     snippets: file.snippets.filter((snippet) => !snippet.name.startsWith(`${app}/`)),
-    // An app that names another app's host gets a relay, whose site only provides a certificate.
-    sites: file.sites.filter(
-      ({ addresses }) => !addresses.every(({ text }) => owned.has(text) || text.endsWith(RELAY_HOST_SUFFIX)),
-    ),
+    sites: file.sites.filter(({ addresses }) => !addresses.every(({ text }) => owned.has(text))),
   });
 }
 

@@ -16,7 +16,8 @@ const operation = (fields: Partial<PastOperation>) =>
     ended: 1_000,
     fromMaster: '',
     toMaster: '',
-    commit: '',
+    gitCommit: '',
+    changes: [],
     errorMessage: '',
     ...fields,
   }) as PastOperation;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { entranceMessageOf } from '../../../src/app/entrances/messages.ts';
-import { parseImportLocation } from '../../../src/cli/import/run-import.ts';
+import { parseImportLocation } from '../../../src/cli/import/location.ts';
 import { upCommand } from '../../../src/cli/up/up.ts';
 import { domainRowsOf } from '../../../web/domains/addresses.ts';
 import { appNameError, vacantAppName } from '../../../web/new-app/app-name.ts';

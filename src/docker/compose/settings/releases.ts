@@ -166,6 +166,13 @@ export function openReleaseWithSettings(input: ReleaseWithSettingsInput): Opened
       return readProjectValues({ root: dir, project, driver, release, variables, isLocal, call });
     },
 
+    async source() {
+      const { opened, active } = await loadSource(await readVariables());
+      // Only the pinned model has the volumes that the images declare.
+      const summary = (await loadDeclared()).model[SUMMARY_KEY];
+      return { ...opened, model: unescapeDollars({ ...active, [SUMMARY_KEY]: summary }) };
+    },
+
     async structure() {
       if (!(await isPinned())) return (await loadDeclared()).model;
       const pinned = await requirePinnedModel(dir);

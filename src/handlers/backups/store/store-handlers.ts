@@ -1,18 +1,31 @@
+import { ADMINS_ONLY, assertRole } from '../../../access/rules.ts';
 import { formatHours, parseHoursChange } from '../../../app/hours.ts';
 import type { BackupStoreReply } from '../../../generated/covey/v1/BackupStoreReply.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { CoveyError, ignoreCode } from '../../../lib/errors.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import type { BackupDeps } from '../catalog.ts';
 import type { BackupStoreSettings } from './store.ts';
 
 /**
- * Handles `BackupStore`, which returns the store's settings without its password or credentials.
+ * Handles `BackupStore`, which returns the store's settings. Only an admin can ask for its secrets.
  */
 export function backupStoreHandler({
   backups,
 }: Pick<BackupDeps, 'backups'>): RpcHandlers['Cluster']['BackupStore'] {
-  return async (_, { signal }) => replyOf(await backups.find(signal));
+  return async ({ reveal }, { caller, signal }) => {
+    if (reveal) assertRole({ does: "read the backup store's password", staff: ADMINS_ONLY }, caller);
+    const settings = await backups.find(signal);
+    if (!settings || !['admin', 'peer'].includes(caller.role)) return replyOf(settings);
+    // The settings are shown even if the secret is lost, so that it can be set again.
+    const opened = await backups.open(signal).catch(ignoreCode('not-found')).catch(ignoreCode('invalid'));
+    const { password = '', credentials = {} } = opened?.repository ?? {};
+    return {
+      ...replyOf(settings),
+      credentialNames: Object.keys(credentials),
+      ...(reveal && { password, credentials }),
+    };
+  };
 }
 
 export function setBackupStoreHandler({

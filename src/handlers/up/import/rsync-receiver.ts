@@ -7,9 +7,10 @@ import {
   hasRsyncSucceeded,
   RSYNC_RECEIVER_OPTIONS,
   relayedRsyncClient,
+  XATTR_FILTERS,
 } from '../../../lib/rsync.ts';
+import { runInVolumeSandbox, SANDBOX_VOLUME_PATH, type SandboxExit } from '../../../volumes/sandbox.ts';
 import { type RequestReader, readDataMessages, unexpectedMessageError } from './request-stream.ts';
-import { runInVolumeSandbox, SANDBOX_VOLUME_PATH, type SandboxExit } from './sandbox.ts';
 import { storeFullError } from './volume-space.ts';
 
 export interface ReceivingVolume {
@@ -34,9 +35,6 @@ while (my $name = <STDIN>) {
   next unless @status && -f _ && $status[0] == $device;
   ($status[3] > 1 ? unlink $path : utime time, 86413, $path) or die "$path: $!\\n";
 }`;
-
-/** Other attributes belong to the old host's security modules or file system, and need SYS_ADMIN. */
-const XATTR_FILTERS = ['+xr user.*', '+xr security.capability', '-xr *'];
 
 /**
  * Reads the list of changed files, and then runs rsync against the caller's sender. Yields the input

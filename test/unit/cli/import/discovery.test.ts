@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { assertDockerAccess } from '../../../../src/cli/import/discover/containers.ts';
 import { findHostProject } from '../../../../src/cli/import/discover/project.ts';
+import { parseImportLocation } from '../../../../src/cli/import/location.ts';
 import type { RemoteHost } from '../../../../src/cli/import/remote.ts';
-import { parseImportLocation } from '../../../../src/cli/import/run-import.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { hostContainer } from './host-fixtures.ts';
 

@@ -21,6 +21,9 @@ const row: PastOperation = {
   toMaster: 'node1',
   toSlave: '',
   commit: '0123456789abcdef',
+  gitCommit: '0123456789abcdef',
+  action: '',
+  changes: [],
   generation: 7,
   source: '',
   takeover: false,
@@ -28,7 +31,7 @@ const row: PastOperation = {
   held: 0,
 };
 const move = { ...row, fromMaster: 'node1', fromSlave: 'node2', toMaster: 'node2', toSlave: 'node1' };
-const unchanged = { ...row, toMaster: '', commit: '' };
+const unchanged = { ...row, toMaster: '', commit: '', gitCommit: '' };
 
 /** Returns the cells of a row, without the time and the app. */
 const cellsOf = (operation: PastOperation) => {

@@ -222,6 +222,8 @@ describe('the plan of a deploy token', () => {
     [{ urls: 'https://site.example.com,https://bank.example.com/login' }, 'add site addresses'],
     [{ follow: { not_between: '', zone: '', report: '' } }, 'x-covey.follow'],
     [{ takeover: { after: '30s', max_age: '1h' } }, 'x-covey.takeover'],
+    [{ declared: { links: ['bank:5432'] } }, 'x-covey.links'],
+    [{ declared: { protect: [] } }, 'x-covey.protect'],
     [{ backup: { every: 'off' } }, 'snapshots and backups'],
     [{ backup: { exclude: ['site_data'] } }, 'snapshots and backups'],
     [{ schedules: [{ volume: 'site_data', retention: '1h:1d' }] }, 'snapshots and backups'],

@@ -88,7 +88,7 @@ const tenantAppCalls = [
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
   ...['Run', 'PortForward', 'ForwardConnection'],
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
-  ...['Describe', 'Reveal'],
+  ...['Describe', 'Reveal', 'ExportProject', 'ExportData'],
 ];
 
 test('every call in the proto file has an access rule, and the guard rejects a call without one', () => {

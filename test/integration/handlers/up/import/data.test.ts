@@ -4,9 +4,9 @@ import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { aptInstall } from '../../../../../lab/host/apt.ts';
 import { createDataCopier } from '../../../../../src/cli/import/copy/data-copier.ts';
 import { readRemoteDirectory } from '../../../../../src/cli/import/copy/remote-directory.ts';
-import { runInVolumeSandbox } from '../../../../../src/handlers/up/import/sandbox.ts';
 import { runCommand } from '../../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { runInVolumeSandbox } from '../../../../../src/volumes/sandbox.ts';
 import { type ImportPeer, localHost, startImportPeer } from './support.ts';
 
 const { signal } = new AbortController();

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { abortError, baseEnvironment } from '../../../lib/command.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { readInBatches } from '../lib/batch-stream.ts';
+import { abortError, baseEnvironment } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** The path of the volume in the sandbox. */
 export const SANDBOX_VOLUME_PATH = '/data';
@@ -19,7 +20,7 @@ const MAX_MEMORY_KIB = 4 * 1024 * 1024;
  * process 1, so that the command cannot detach itself from the signal that ends the namespace.
  */
 const SETUP_SCRIPT = `set -e
-volume=$1; shift
+volume=$1; access=$2; shift 2
 root=/media
 mount -t tmpfs -o size=64k,mode=755 sandbox $root
 cd $root
@@ -28,7 +29,7 @@ ln -s usr/bin usr/sbin usr/lib usr/lib64 .
 : > dev/null
 mount --bind /dev/null dev/null
 mount --bind -o ro,nosuid,nodev /usr usr
-mount --bind -o nosuid,nodev,noexec "$volume" .${SANDBOX_VOLUME_PATH}
+mount --bind -o $access,nosuid,nodev,noexec "$volume" .${SANDBOX_VOLUME_PATH}
 mount -o remount,bind,ro $root
 ulimit -v ${MAX_MEMORY_KIB}
 chroot . setpriv --no-new-privs --inh-caps=-all --bounding-set=${CAPABILITIES} "$@"
@@ -54,10 +55,25 @@ export interface SandboxExit {
 export async function* runInVolumeSandbox(
   volumePath: string,
   argv: readonly string[],
-  { input, signal }: { input: (finished: AbortSignal) => AsyncIterable<Buffer>; signal: AbortSignal },
+  {
+    input,
+    signal,
+    isReadOnly,
+  }: { input: (finished: AbortSignal) => AsyncIterable<Buffer>; signal: AbortSignal; isReadOnly?: boolean },
 ): AsyncGenerator<Buffer, SandboxExit> {
-  if (signal.aborted) throw abortError(signal, 'The import');
-  const args = [...NAMESPACES, '--fork', '--kill-child', 'sh', '-c', SETUP_SCRIPT, 'sh', volumePath, ...argv];
+  if (signal.aborted) throw abortError(signal, 'The transfer');
+  const args = [
+    ...NAMESPACES,
+    '--fork',
+    '--kill-child',
+    'sh',
+    '-c',
+    SETUP_SCRIPT,
+    'sh',
+    volumePath,
+    isReadOnly ? 'ro' : 'rw',
+    ...argv,
+  ];
   const child = spawn('unshare', args, { env: baseEnvironment });
   await once(child, 'spawn').catch((cause: unknown) => {
     throw new CoveyError('unavailable', 'Cannot run `unshare` on this node.', { cause });
@@ -84,12 +100,13 @@ export async function* runInVolumeSandbox(
   pipeline(checkedInput, child.stdin).catch(() => undefined);
 
   try {
-    yield* child.stdout;
+    // A command that only reads sends the bulk of the data.
+    yield* isReadOnly ? readInBatches(child.stdout) : child.stdout;
     const [exitCode] = await closed;
     stopSignal.throwIfAborted();
     return { exitCode: exitCode ?? undefined, errors: readErrors() };
   } catch (thrown) {
-    throw stopSignal.aborted ? abortError(stopSignal, 'The import') : thrown;
+    throw stopSignal.aborted ? abortError(stopSignal, 'The transfer') : thrown;
   } finally {
     stop.abort();
     // Every process has the standard error open, so it closes only when the last one is gone.
