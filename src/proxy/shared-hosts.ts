@@ -1,6 +1,6 @@
 import { areRelayed } from '../app/shared-hosts.ts';
 import { sharedHostsIn } from '../cluster/app-queries.ts';
-import type { ClusterView } from '../cluster/view.ts';
+import type { ClusterView, RecordedApp } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { formatSiteAddress, type SiteAddress } from '../render/caddyfile/address.ts';
 import { servedAddressesOf } from '../render/caddyfile/site-traits.ts';
@@ -37,14 +37,7 @@ export function addSharedHosts(parts: Parts, view: ClusterView, node: string): v
       .toSorted((a, b) => compareCodeUnits(a.name, b.name))
       .flatMap((app) => servedAddressesOf(app).map((address) => ({ app, address })))
       .filter(({ address }) => address.host === host);
-    // A record that lists a host without having a site of its own there must not change the app that serves it.
-    const claims = Map.groupBy(sites, ({ address }) => formatSiteAddress(address));
-    const serving = sharing.filter(({ name, record }) =>
-      sites.some(({ app }) => app.name === name)
-        ? claims.values().some((claimed) => claimed.every(({ app }) => app.name === name))
-        : record.urls.includes(host),
-    );
-    if (serving.length < 2) continue;
+    if (countServingApps(host, sharing, original) < 2) continue;
     const isRelayed = areRelayed(sharing);
     // An additional node of an app serves only its balanced hosts.
     const isServed = ({ balance }: CaddyApp) =>
@@ -53,6 +46,22 @@ export function addSharedHosts(parts: Parts, view: ClusterView, node: string): v
     addRemoteSites(parts.caddy, sites, local, isRelayed);
     if (isRelayed) addRelays(parts, host, sites, local);
   }
+}
+
+/** A record that lists a host without having a site of its own there must not change the app that serves it. */
+function countServingApps(host: string, sharing: readonly RecordedApp[], parts: Parts['caddy']): number {
+  const claims = sharing.flatMap(({ name, record }) => {
+    const part = parts.get(name);
+    // An app whose part has an error may still be served with its last good one.
+    const addresses = servedAddressesOf(part && 'value' in part ? part.value : record);
+    return addresses
+      .filter((each) => each.host === host)
+      .map((each) => ({ name, address: formatSiteAddress(each) }));
+  });
+  const own = claims.filter(
+    ({ name, address }) => !claims.some((other) => other.address === address && other.name !== name),
+  );
+  return new Set(own.map(({ name }) => name)).size;
 }
 
 function addRemoteSites(
