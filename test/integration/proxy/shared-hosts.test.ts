@@ -11,6 +11,8 @@ import { type Node, startNode } from './support.ts';
 
 const signal = AbortSignal.timeout(600_000);
 const HOST = 'shop.example.com';
+const ADMIN_HOST = 'admin.example.com';
+const ADMIN_SITE = `\nhttps://${ADMIN_HOST} {\n\ttls {\n\t\tclient_auth {\n\t\t\tmode request\n\t\t}\n\t}\n\trespond admin\n}`;
 const NAMES = ['n1', 'n2'] as const;
 type Name = (typeof NAMES)[number];
 
@@ -31,7 +33,8 @@ afterAll(async () => {
 
 /**
  * Applies two apps on one host, with these masters. `front` serves the entire host, and `api`
- * serves `/api/*`. Each responds with its name.
+ * serves `/api/*`. Each responds with its name. `api` asks for client certificates at another host, so the nodes
+ * do not relay. relay.test.ts covers the apps that they do relay.
  */
 async function applyMasters(masters: { front: Name; api: Name }, maintenance: string[] = []): Promise<void> {
   index += 1;
@@ -42,8 +45,8 @@ async function applyMasters(masters: { front: Name; api: Name }, maintenance: st
       branch: 'master',
       master,
       ip: nodes[master].address,
-      domains: [HOST],
-      caddyfile: `http://${HOST}${path}, https://${HOST}${path} {\n\trespond ${name}\n}`,
+      domains: name === 'api' ? [HOST, ADMIN_HOST] : [HOST],
+      caddyfile: `http://${HOST}${path}, https://${HOST}${path} {\n\trespond ${name}\n}${name === 'api' ? ADMIN_SITE : ''}`,
     };
     return { key: `app/${name}`, value: JSON.stringify(record), modifyIndex: index };
   });
