@@ -14,6 +14,8 @@ import { requestSite } from '../lab/http-client.ts';
 import * as lab from '../lab/lab.ts';
 import { run, step } from '../lab/run.ts';
 import { names, root } from '../lab/settings.ts';
+import { EXIT_PROBLEMS } from '../src/cli/exit.ts';
+import { runCommand } from '../src/lib/command.ts';
 import { markdown } from './markdown.ts';
 import { operatorEnvironment } from './operator.ts';
 
@@ -47,6 +49,14 @@ const home = await mkdtemp(join(tmpdir(), 'covey-bench-file-'));
 const env = await operatorEnvironment(home);
 const covey = (...args: string[]) =>
   run([process.execPath, join(root, 'bin/covey'), ...args], { env, cwd: home });
+
+/** A status that lists problems is complete too. Any other failure would make the comparison meaningless. */
+const runStatus = () =>
+  runCommand(process.execPath, [join(root, 'bin/covey'), 'status'], {
+    env,
+    cwd: home,
+    accept: [0, EXIT_PROBLEMS],
+  });
 
 async function timed(work: () => Promise<unknown>): Promise<number> {
   const startedAt = performance.now();
@@ -104,8 +114,7 @@ try {
   await step(print, `${APPS.length} apps: created`, () => covey('cluster', 'apply', 'cluster.yaml'));
   const [plans, statuses]: [number[], number[]] = [[], []];
   for (let round = 0; round < PLAN_ROUNDS; round += 1) {
-    // A status with warnings has another exit status, and takes as long.
-    statuses.push(await timed(() => covey('status').catch(() => undefined)));
+    statuses.push(await timed(runStatus));
     plans.push(await timed(() => covey('cluster', 'apply', 'cluster.yaml', '--plan')));
   }
   const median = (all: number[]) => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)] ?? 0;

@@ -10,7 +10,7 @@ export interface AccessCondition {
   readonly from: readonly string[];
   /** True if a client needs both a listed address and the credentials. */
   readonly requiresBoth: boolean;
-  /** Tells passwords apart. It never leaves the peer. */
+  /** Tells passwords apart. It leaves the peer only in an export. */
   readonly passwordHash?: string;
   /** For the method `project`, identifies its restrictions. Empty if they are unknown. */
   readonly digests?: readonly string[];

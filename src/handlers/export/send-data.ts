@@ -112,7 +112,7 @@ async function* sendImage(
       streamCommandOutput('docker', ['export', id], { signal, label: 'Reading the image' }),
     );
     const ended = finished(archive);
-    // The batches end with the stream, also if that fails.
+    // `await ended` below throws this error. Until the last batch is sent, it must not count as unhandled.
     ended.catch(() => undefined);
     for await (const data of readInBatches(archive)) yield { data };
     await ended;
