@@ -14,17 +14,20 @@ export interface ExportedSites {
   services: string[];
 }
 
-export function exportedSitesOf({ entrances, services }: ExportedProject): ExportedSites {
+export function exportedSitesOf({ entrances, services, summary }: ExportedProject): ExportedSites {
   const sites = entrances.flatMap(({ site, ...entrance }) => (site ? { ...entrance, ...site } : []));
   const hosts: ExportedSites['hosts'] = [];
   const blocks: string[] = [];
   const ports = new Set<string>();
+  // The export lacks the directives of a CADDYFILE, which may block a path. Only generated sites are in the summary.
+  const generated = summary.sites.map(({ url }) => url.replace(/^\w+:\/\//, ''));
   const isServed = ({ service, port }: (typeof sites)[number]) =>
     port > 0 && services[service]?.networks.length;
   for (const [host, routes] of Map.groupBy(sites, (each) => each.host)) {
     if (!routes.some(isServed)) continue;
     const isPublic = routes.every(
-      ({ clients, conditions }) => clients === 'anyone' && conditions.length === 0,
+      ({ clients, conditions, path }) =>
+        clients === 'anyone' && conditions.length === 0 && generated.includes(`${host}${path}`),
     );
     const port = FIRST_PRIVATE_PORT + hosts.filter((each) => !each.isPublic).length;
     for (const each of isPublic ? ['80:80', '443:443'] : [`127.0.0.1:${port}:${port}`]) ports.add(each);

@@ -82,7 +82,10 @@ test('a host with any rule, and a closed or restricted port, are reachable only 
     ['25', 'every-node'],
     ['5432', 'closed'],
   ].map(([port, reach]) => ({ service: 'web', published: port, target: port, protocol: 'tcp', reach }));
-  const project = projectOf({ entrances }, { ports });
+  const project = projectOf(
+    { entrances },
+    { ports, sites: ['a', 'b'].map((name) => ({ url: `https://${name}.example` })) },
+  );
   const sites = exportedSitesOf(project);
   expect(sites.hosts.map(({ url }) => url)).toEqual(['https://a.example', 'http://127.0.0.1:18080']);
   expect(sites.caddyfile).not.toMatch(/^b\.example/m);
@@ -99,4 +102,11 @@ test.each([
 ])('refuses to combine an app with the target %j', (target, message) => {
   const projects = [projectOf({ values: { PASSWORD: 'one' } }), projectOf({ app: 'pg', ...target })];
   expect(() => assertCombinable(projects)).toThrow(message);
+});
+
+test('a site from a CADDYFILE is reachable only from the machine, because its directives are left out', () => {
+  const entrances = [
+    { site: { host: 'a.example', path: '' }, service: 'web', port: 80, clients: 'anyone', conditions: [] },
+  ];
+  expect(exportedSitesOf(projectOf({ entrances }, { sites: [] })).ports).toEqual(['127.0.0.1:18080:18080']);
 });
