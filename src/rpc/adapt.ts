@@ -9,6 +9,7 @@ import type {
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { waitForDrain } from './backpressure.ts';
 import type { WaitingBulkStreams } from './bulk/server.ts';
+import type { BulkDirection } from './bulk/wire.ts';
 import type { AdmittedCall } from './gate.ts';
 import type {
   CallContext,
@@ -45,6 +46,7 @@ export function adaptUnary<Req, Res>(
 /** Lets a call use a bulk stream, if the client offers one. */
 interface BulkOptions {
   bulkStreams: Pick<WaitingBulkStreams, 'claim'>;
+  direction: BulkDirection;
   method: Pick<MethodDefinition<unknown, unknown>, 'requestDeserialize' | 'responseSerialize'>;
 }
 
@@ -57,14 +59,15 @@ export function adaptStream(
   return (call) => {
     runAuthorized(call, environment, async (context) => {
       using stream = bulk?.bulkStreams.claim(call.metadata, context.signal);
-      if (!bulk || !stream) {
-        // A handler that stops reading requests may still send responses.
-        const input = 'request' in call ? call.request : call.iterator({ destroyOnReturn: false });
-        return await sendAll(call, handler(input as AsyncIterable<unknown>, context), context.signal);
-      }
+      // A handler that stops reading requests may still send responses.
+      const input = () =>
+        ('request' in call
+          ? call.request
+          : call.iterator({ destroyOnReturn: false })) as AsyncIterable<unknown>;
+      if (!bulk || !stream) return await sendAll(call, handler(input(), context), context.signal);
       const { signal } = stream;
-      if ('request' in call) {
-        await stream.write(handler(call.request, { ...context, signal }), bulk.method.responseSerialize);
+      if (bulk.direction === 'responses') {
+        await stream.write(handler(input(), { ...context, signal }), bulk.method.responseSerialize);
         call.end();
       } else {
         await sendAll(

@@ -5,7 +5,7 @@ import { startTimeout } from '../lib/timeout.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import { sendAllRequests } from './backpressure.ts';
 import { type OfferedBulkStream, offerBulkStream, readBulkResponses } from './bulk/client.ts';
-import { isBulkCall, writeBulkMessages } from './bulk/wire.ts';
+import { bulkDirectionOf, writeBulkMessages } from './bulk/wire.ts';
 import {
   DEFAULT_DIAL_TIMES,
   type DialTimes,
@@ -160,7 +160,7 @@ export function connectToPeer(
     if (options.tls?.token !== undefined && error.message.includes('certificate required'))
       return new CoveyError('unavailable', `${where} does not accept tokens.`, {
         cause: thrown,
-        hint: 'Ask an admin of the cluster. All tokens may have been revoked, or the node may run an older version of covey.',
+        hint: 'Ask an admin of the cluster. All tokens may have been revoked.',
       });
     if (error.code === 'timeout') retire(client);
     return error;
@@ -170,7 +170,7 @@ export function connectToPeer(
     path: string,
     signal: AbortSignal | undefined,
   ): Promise<OfferedBulkStream | undefined> {
-    if (!isBulkCall(path)) return undefined;
+    if (!bulkDirectionOf(path)) return undefined;
     const bulk = await offerBulkStream(target, { tls: options.tls, times, metadata, signal });
     // An abort has closed the stream too.
     if (signal?.aborted) throw asCoveyError(signal.reason);
@@ -281,20 +281,24 @@ export function connectToPeer(
       bulk?.metadata ?? metadata,
     );
     using _ = cancelledBy(running, signal);
+    const isDownload = bulkDirectionOf(path) === 'responses';
     const ended = new AbortController();
     let sendFailure: { reason: unknown } | undefined;
     async function send(): Promise<void> {
       const messages = requests(ended.signal);
       // If the bulk stream closes early, the status of the call has the reason.
-      if (bulk && (await bulk.isAccepted)) await writeBulkMessages(bulk.socket, messages, requestSerialize);
+      if (bulk && !isDownload && (await bulk.isAccepted))
+        await writeBulkMessages(bulk.socket, messages, requestSerialize);
       else await sendAllRequests(running, messages, ended.signal);
     }
     send().catch((reason: unknown) => {
       sendFailure = { reason };
       running.cancel();
     });
+    const responses =
+      bulk && isDownload ? readBulkResponses(bulk, running, { decode: responseDeserialize, where }) : running;
     try {
-      for await (const message of running) yield message as Res;
+      for await (const message of responses) yield message as Res;
     } catch (thrown) {
       // Report a failed send as the cause of the cancellation, unless the caller aborted.
       throw sendFailure && !signal?.aborted

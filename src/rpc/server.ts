@@ -8,7 +8,7 @@ import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { adaptStream, adaptUnary, type CallEnvironment } from './adapt.ts';
 import { createWaitingBulkStreams, type WaitingBulkStreams } from './bulk/server.ts';
-import { isBulkCall } from './bulk/wire.ts';
+import { bulkDirectionOf } from './bulk/wire.ts';
 import { PING_TIMEOUT_MS } from './dial.ts';
 import { type GateLimits, installAuthGate } from './gate.ts';
 import type { Admission, Caller, RpcHandlers, WatchCall } from './handler.ts';
@@ -177,7 +177,8 @@ function adaptAll(
       const { path, requestStream, responseStream } = method;
       const handler = (handlers as unknown as Record<string, AnyHandler>)[name];
       if (handler === undefined) throw new CoveyError('internal', `No handler is registered for ${path}.`);
-      if (isBulkCall(path)) return [name, adaptStream(handler, environment, { bulkStreams, method })];
+      const direction = bulkDirectionOf(path);
+      if (direction) return [name, adaptStream(handler, environment, { bulkStreams, direction, method })];
       const adapt = requestStream || responseStream ? adaptStream : adaptUnary<unknown, unknown>;
       return [name, adapt(handler, environment)];
     }),

@@ -57,7 +57,7 @@ export async function offerBulkStream(
 }
 
 /**
- * Yields the responses of a server-streaming call from its bulk stream, or from `call` if the server
+ * Yields the responses of a call from its bulk stream, or from `call` if the server
  * has not accepted the stream. Errors: those of `call`, and `unavailable` if the stream is lost.
  */
 export async function* readBulkResponses<Response>(

@@ -30,23 +30,24 @@ const END_OF_MESSAGES = 0xffff_ffff;
 /** A firewall may drop a quiet stream, while pings keep the call's gRPC connection open. */
 export const KEEPALIVE_DELAY_MS = 15_000;
 
-/** The calls that copy files. The others send too little to be worth a second connection. */
-const BULK_PATHS = new Set([
-  '/covey.v1.Cluster/CopyIn',
-  '/covey.v1.Cluster/CopyOut',
-  '/covey.v1.Cluster/ImportData',
-  '/covey.v1.Cluster/ImportImage',
-  '/covey.v1.Peer/NodeCopyIn',
-  '/covey.v1.Peer/NodeCopyOut',
-  '/covey.v1.Peer/ReceiveData',
-  '/covey.v1.Peer/ReceiveImage',
+/** The calls that copy files, each with its heavy direction. The others are not worth a second connection. */
+const BULK_DIRECTIONS = new Map<string, BulkDirection>([
+  ['/covey.v1.Cluster/CopyIn', 'requests'],
+  ['/covey.v1.Cluster/CopyOut', 'responses'],
+  ['/covey.v1.Cluster/ExportData', 'responses'],
+  ['/covey.v1.Cluster/ImportData', 'requests'],
+  ['/covey.v1.Cluster/ImportImage', 'requests'],
+  ['/covey.v1.Peer/NodeCopyIn', 'requests'],
+  ['/covey.v1.Peer/NodeCopyOut', 'responses'],
+  ['/covey.v1.Peer/ReceiveData', 'requests'],
+  ['/covey.v1.Peer/ReceiveImage', 'requests'],
+  ['/covey.v1.Peer/SendData', 'responses'],
 ]);
 
-/**
- * Returns whether a call can use a bulk stream. It carries the requests of a bidirectional call, or
- * the responses of a server-streaming call.
- */
-export const isBulkCall = (path: string): boolean => BULK_PATHS.has(path);
+export type BulkDirection = 'requests' | 'responses';
+
+/** Returns the messages of a call that a bulk stream can carry, or undefined if the call uses only gRPC. */
+export const bulkDirectionOf = (path: string): BulkDirection | undefined => BULK_DIRECTIONS.get(path);
 
 /** Returns the next `count` bytes, or undefined if the socket closes first. */
 export async function readExactly(socket: Duplex, count: number): Promise<Buffer | undefined> {

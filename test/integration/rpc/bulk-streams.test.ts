@@ -124,6 +124,27 @@ describe('a call that copies files', () => {
     await vi.waitFor(() => expect([uploadStream.destroyed, downloadStream.destroyed]).toEqual([true, true]));
   });
 
+  it.each([true, false])(
+    'answers the requests of an export in order, with a bulk stream: %s',
+    async (hasStream) => {
+      const Cluster: Pick<RpcHandlers['Cluster'], 'ExportData'> = {
+        async *ExportData(inputs) {
+          for await (const { data } of inputs) yield { data: CHUNKS[data?.[0] ?? 0] };
+        },
+      };
+      const server = await start({ Cluster });
+      const { port, sockets } = await startRelay((index) =>
+        hasStream || index === 0 ? server.port : undefined,
+      );
+      const requests = () => messagesOf(CHUNKS.map((_, index) => Buffer.from([index])));
+      const responses = await Array.fromAsync(
+        client(port, alice).exchange(clusterMethods.ExportData, requests),
+      );
+      expect(Buffer.concat(responses.map(({ data }) => data)).equals(CONTENT)).toBe(true);
+      expect(sockets[hasStream ? 1 : 0]?.bytesWritten).toBeGreaterThan(CONTENT.length);
+    },
+  );
+
   it('uses a bulk stream for a caller with a token', async () => {
     const { Cluster, uploaded } = copyHandlers();
     const server = await startWithToken({ Cluster });
