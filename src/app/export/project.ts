@@ -24,7 +24,7 @@ export interface ExportedProject {
   externalNetworks: string[];
   /** The replicated volumes, by their full names. */
   volumes: string[];
-  summary: Pick<AppSummary, 'paths' | 'ports' | 'sites'>;
+  summary: Pick<AppSummary, 'paths' | 'ports' | 'sites' | 'siteLabels'>;
   entrances: Entrance[];
   /** `isExclusive`: the target has no other client and no entrance of its own. */
   links: { target: string; service: string; host: string; isExclusive: boolean }[];

@@ -35,11 +35,18 @@ export function exportedSitesOf({ entrances, services, summary }: ExportedProjec
     const proxies = routes
       .filter(isServed)
       .toSorted((a, b) => b.path.length - a.path.length)
-      .flatMap(({ path, service, port: upstream }) =>
-        (path ? [path, `${path}/*`] : ['*']).map(
-          (matcher) => `\t\treverse_proxy ${JSON.stringify(matcher)} ${service}:${upstream}\n`,
-        ),
-      );
+      .flatMap(({ path, service, port: upstream }) => {
+        const strips = summary.siteLabels.flatMap(({ site, applied, strips: prefix }) =>
+          applied && prefix && `${site}/`.startsWith(`${host}${path}/`)
+            ? `uri strip_prefix ${JSON.stringify(prefix)}`
+            : [],
+        );
+        const lines = [...new Set(strips), `reverse_proxy ${service}:${upstream}`];
+        return (path ? [path, `${path}/*`] : ['*']).map(
+          (matcher) =>
+            `\t\troute ${JSON.stringify(matcher)} {\n${lines.map((line) => `\t\t\t${line}\n`).join('')}\t\t}\n`,
+        );
+      });
     blocks.push(
       `${isPublic ? host : `# ${host} was private.\n:${port}`} {\n\troute {\n${proxies.join('')}\t}\n}\n`,
     );

@@ -26,6 +26,8 @@ const siteLabelSchema = z.object({
   /** True if the label may restrict access. */
   restricts: z.boolean(),
   applied: z.boolean(),
+  /** The prefix that the label removes from the path. */
+  strips: z.string().optional(),
 });
 export type SiteLabel = z.output<typeof siteLabelSchema>;
 

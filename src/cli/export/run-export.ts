@@ -133,7 +133,7 @@ async function writeExport(
     app.layout.copies.map((copy) => ({ ...copy, app, to: posix.join(app.root, copy.to) })),
   );
   const others = [
-    ...[EXPORT_MARKER, '.coveyignore', ...files.keys()],
+    ...[EXPORT_MARKER, ...files.keys()],
     ...apps.flatMap(({ root, layout }) =>
       [layout.own, ...RELEASE_FILES].map((path) => posix.join(root, path)),
     ),
@@ -179,11 +179,13 @@ async function writeExport(
   const last = overrideFileOf(main, 'export');
   for (const [path, file] of [...files].toSorted(([a], [b]) => Number(a === last) - Number(b === last)))
     await write(path, file);
-  await write('.coveyignore', {
-    content: ignoredPathsOf(main)
-      .map((path) => `/${path}\n`)
-      .join(''),
-  });
+  // The project's own rules may include files that git ignores.
+  const readRules = '[ -L .coveyignore ] || [ ! -f .coveyignore ] || cat .coveyignore';
+  const own = await destination.run(readRules, [], { label: 'Reading .coveyignore' });
+  const ownLines = own.split('\n').filter(Boolean);
+  const added = ignoredPathsOf(main).map((path) => `/${path}`);
+  const lines = [...ownLines.filter((line) => !added.includes(line)), ...added];
+  await write('.coveyignore', { content: `${lines.join('\n')}\n` });
   await writeMarker(true);
   return { at, sentBytes: bytes };
 }

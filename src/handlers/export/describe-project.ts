@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { appNetworkOf } from '../../access/people.ts';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import { effectiveSettingsOf } from '../../app/description/describe.ts';
 import { accessOf } from '../../app/entrances/access.ts';
@@ -56,7 +57,7 @@ export async function describeProjectOf(
       hint: `Run \`covey app adopt ${app}\` to convert it with its data.`,
     });
   const { scan, envFiles, model } = source;
-  const { paths = [], ports = [], sites = [] } = summaryOf(model) ?? {};
+  const { paths = [], ports = [], sites = [], siteLabels = [] } = summaryOf(model) ?? {};
   const state = appStateOf(existing, records.readable);
   const { variables: _, 'env-files': __, ...effective } = effectiveSettingsOf(state);
   return {
@@ -71,18 +72,19 @@ export async function describeProjectOf(
     services: await describeServices(deps, existing, model, signal),
     secrets: await loadSecrets(deps, existing, model, signal),
     externalNetworks: Object.entries(model.networks ?? {}).flatMap(([key, network]) =>
-      isDeclared(key) && network?.external ? key : [],
+      isDeclared(model, app, key) && network?.external ? key : [],
     ),
     volumes: record.volumes,
-    summary: { paths, ports, sites },
+    summary: { paths, ports, sites, siteLabels },
     entrances: listEntrances(accessOf(record), []),
     links: linksOf(existing, records),
     settings: effective,
   };
 }
 
-/** covey's own networks have keys that start with this. */
-const isDeclared = (network: string): boolean => !network.startsWith('covey-');
+/** Returns false for the network that covey adds for its proxies. */
+const isDeclared = ({ networks }: ProjectModel, app: string, key: string): boolean =>
+  networks?.[key]?.name !== appNetworkOf(projectOf(app));
 
 function linksOf(client: ExistingRecord, { readable }: AppRecords): ExportedProject['links'] {
   const { targetOf } = appStateOf(client, readable);
@@ -143,7 +145,7 @@ async function describeServices(
       image?.digests?.length ||
       releases.some(({ images }) => Object.values(images.origins?.[image?.id ?? ''] ?? {}).some(Boolean));
     const isPullable = !isBuilt && wasPulled && !needsLogin(service.image ?? '', settings);
-    const networks = Object.keys(service.networks ?? {}).filter(isDeclared);
+    const networks = Object.keys(service.networks ?? {}).filter((key) => isDeclared(model, app, key));
     services[name] = {
       ...(image &&
         !isPullable && {

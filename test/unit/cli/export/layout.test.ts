@@ -17,7 +17,7 @@ const projectOf = (fields: object, summary: object = {}) => ({
   ...{
     volumes: ['shop_code', 'shop_db', 'shop_media'],
     entrances: [],
-    summary: { paths: [], ports: [], ...summary },
+    summary: { paths: [], ports: [], siteLabels: [], ...summary },
   },
   ...fields,
 });
@@ -109,4 +109,15 @@ test('a site from a CADDYFILE is reachable only from the machine, because its di
     { site: { host: 'a.example', path: '' }, service: 'web', port: 80, clients: 'anyone', conditions: [] },
   ];
   expect(exportedSitesOf(projectOf({ entrances }, { sites: [] })).ports).toEqual(['127.0.0.1:18080:18080']);
+});
+
+test('a site loses the prefix that its proxy label strips', () => {
+  const entrances = ['', '/api'].map((path, index) => ({
+    ...{ site: { host: 'a.example', path }, service: 'web', port: 80 + index },
+    ...{ clients: 'anyone', conditions: [] },
+  }));
+  const siteLabels = [{ site: 'a.example/api', applied: true, strips: '/api' }];
+  const { caddyfile } = exportedSitesOf(projectOf({ entrances }, { sites: [], siteLabels }));
+  expect(caddyfile).toMatch(/route "\/api\/\*" \{\s+uri strip_prefix "\/api"\s+reverse_proxy web:81/);
+  expect(caddyfile.indexOf('web:81')).toBeLessThan(caddyfile.indexOf('web:80'));
 });

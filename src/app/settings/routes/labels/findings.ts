@@ -228,6 +228,7 @@ export function siteLabelsOf(labels: ProjectLabels, sites: readonly LabelTarget[
       label: rule.label,
       restricts: rule.restricts !== undefined,
       applied: applied.includes(rule),
+      ...(rule.effect?.kind === 'strip' && { strips: rule.effect.prefix }),
     }));
   });
 }
