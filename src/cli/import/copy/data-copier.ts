@@ -1,3 +1,4 @@
+import { mapInParallel } from '../../../lib/parallel.ts';
 import { DATA_COPY_PROGRAMS } from '../../../lib/program-archive.ts';
 import type { PeerConnection } from '../../../rpc/connection.ts';
 import { clusterMethods } from '../../../rpc/proto.ts';
@@ -95,8 +96,8 @@ export async function createDataCopier({
         },
       };
       let files = 0;
-      await forEachInParallel(paths, signal, async (path, copySignal) => {
-        const copied = await copyOf(path)({ ...round, signal: copySignal });
+      await mapInParallel(paths, MAX_PARALLEL_VOLUMES, async (path, failed) => {
+        const copied = await copyOf(path)({ ...round, signal: AbortSignal.any([signal, failed]) });
         files += copied;
       });
       return { bytes: progress.bytes, files, elapsedMs: Math.round(performance.now() - startedAt) };
@@ -114,24 +115,4 @@ async function downloadPrograms(
   for await (const { data } of connection.stream(clusterMethods.ImportTools, request, { signal }))
     chunks.push(data);
   return Buffer.concat(chunks);
-}
-
-/** The first failure aborts the other calls, and is thrown once all have finished. */
-async function forEachInParallel<T>(
-  items: readonly T[],
-  signal: AbortSignal,
-  work: (item: T, signal: AbortSignal) => Promise<void>,
-): Promise<void> {
-  const failure = new AbortController();
-  const workSignal = AbortSignal.any([signal, failure.signal]);
-  const queue = [...items];
-  const runWorker = async () => {
-    for (let item = queue.shift(); item !== undefined; item = queue.shift()) {
-      workSignal.throwIfAborted();
-      await work(item, workSignal);
-    }
-  };
-  const workers = Array.from({ length: MAX_PARALLEL_VOLUMES }, runWorker);
-  await Promise.all(workers.map((worker) => worker.catch((thrown: unknown) => failure.abort(thrown))));
-  failure.signal.throwIfAborted();
 }
