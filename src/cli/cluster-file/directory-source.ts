@@ -1,7 +1,9 @@
 // Compares and uploads the directory of an app in a cluster file.
+
 import { realpath } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import type { Description } from '../../app/description/table.ts';
+import type { UploadOrigin } from '../../app/settings/upload-origin.ts';
 import { defaultDriver } from '../../config/schema.ts';
 import type { AppDescription__Output as AppDescription } from '../../generated/covey/v1/AppDescription.ts';
 import type { UpRequest } from '../../generated/covey/v1/UpRequest.ts';
@@ -9,6 +11,7 @@ import { CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { isDirectory, pathExists } from '../../lib/files.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { CliSession } from '../session.ts';
+import type { PreparedUpload } from '../up/upload/prepare-upload.ts';
 import { prepareUpload } from '../up/upload/prepare-upload.ts';
 
 export interface DirectorySource {
@@ -57,8 +60,14 @@ async function hasUploadedFiles(root: string, { settings, current }: DirectoryIn
   const prepared = await prepareUpload(root, paths, signal)
     .catch(ignoreCode('invalid'))
     .catch(ignoreCode('refused'));
-  return prepared !== undefined && prepared.digest === current.upload.origins[0]?.files;
+  return prepared !== undefined && isDeployed(prepared, current.upload.origins[0]);
 }
+
+/** Compares what git stores of the files: their names, their contents, and whether they are executable. */
+export const isDeployed = (
+  { digest, executables }: Pick<PreparedUpload, 'digest' | 'executables'>,
+  origin: Pick<UploadOrigin, 'files' | 'executables'> | undefined,
+): boolean => digest === origin?.files && executables === (origin.executables || executables);
 
 async function analyzeSource(
   session: CliSession,
@@ -82,7 +91,7 @@ async function analyzeSource(
   const local = analysis.variables.known.filter(({ file }) => file !== '' && !settings['env-files']?.[file]);
   const byFile = [...Map.groupBy(local, ({ file }) => file)];
   return {
-    isChanged: prepared.digest !== current?.upload?.origins[0]?.files,
+    isChanged: !isDeployed(prepared, current?.upload?.origins[0]),
     envFiles: Object.fromEntries(
       byFile.map(([file, variables]) => [
         file,

@@ -20,7 +20,7 @@ export async function exportCluster(session: CliSession, envFile: string | undef
   const { connection, signal } = session;
   const { apps: all, unreadable } = await connection.call(clusterMethods.Describe, {}, { signal });
   const apps = all.filter(({ isPreview }) => !isPreview);
-  const here = await readLocalOrigin(process.cwd(), '', signal);
+  const here = await readLocalOrigin(process.cwd(), signal);
   const sources = await Promise.all(apps.map((app) => findDirectory(app, here)));
   const concealed = await loadDocument(session, apps, sources, false);
   const revealed = envFile === undefined ? undefined : await loadDocument(session, apps, sources, true);

@@ -47,7 +47,7 @@ export async function upLargeExport(
     source: {
       upload: commit,
       envInBuilds: true,
-      origins: [await readLocalOrigin(root, prepared.digest, signal)],
+      origins: [await readLocalOrigin(root, signal, prepared)],
     },
     variables: analysis.variables.changes,
     import: { source: root },

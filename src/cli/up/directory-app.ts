@@ -17,7 +17,7 @@ import { candidateApps } from './target.ts';
 export async function findDirectoryApps(session: CliSession): Promise<App[]> {
   const { signal } = session;
   const { root } = await findSourceDirectory(undefined, {});
-  const local = await readLocalOrigin(root, '', signal);
+  const local = await readLocalOrigin(root, signal);
   // The peer's container does not see the user's directory.
   if (local.directory === '') return [];
   const apps = await listApps(session);

@@ -71,7 +71,7 @@ export async function upFromDirectory(
     const uploadWithoutData = await commitWithoutData(root, analysis, stored, signal);
     const { prepared, inVolumes, envInBuilds } = await prepareDirectory(root, analysis, stored, signal);
 
-    const origin = await readLocalOrigin(root, prepared.digest, signal);
+    const origin = await readLocalOrigin(root, signal, prepared);
     const otherSource = await describeOtherSource(session, { target, analysis });
     const difference =
       otherSource ?? (await describeOtherOrigin(session, { source, target, analysis, origin }));
@@ -245,7 +245,7 @@ export async function prepareSource(source: DirectoryToDeploy, app: AnalyzedApp,
   const uploadWithoutData = await commitWithoutData(root, analysis, stored, signal);
   const { prepared, envInBuilds } = await prepareDirectory(root, analysis, stored, signal);
   const upload = async (session: CliSession): Promise<UpRequest> => {
-    const origins = withOrigin(await readLocalOrigin(root, prepared.digest, signal), storedOriginsOf(stored));
+    const origins = withOrigin(await readLocalOrigin(root, signal, prepared), storedOriginsOf(stored));
     const { commit } = await sendUpload(prepared, { app: name }, session);
     return {
       ...placementRequestOf({}, stored ? {} : extension),

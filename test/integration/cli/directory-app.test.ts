@@ -30,7 +30,7 @@ afterEach(() => rm(root, { recursive: true }));
 
 /** Returns an app that was uploaded from a directory. */
 async function uploaded(name: string, directory: string) {
-  const origin = await readLocalOrigin(directory, '', AbortSignal.timeout(10_000));
+  const origin = await readLocalOrigin(directory, AbortSignal.timeout(10_000));
   return { name, source: 'upload', services: ['db', 'web'], origins: [origin] };
 }
 

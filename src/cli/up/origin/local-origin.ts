@@ -8,6 +8,7 @@ import { isInPeerImage } from '../../../config/cli-environment.ts';
 import { loadNodeMount } from '../../../config/node-mount.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { queryGit } from '../query-git.ts';
+import type { PreparedUpload } from '../upload/prepare-upload.ts';
 import { readSourceText } from '../upload/read-source.ts';
 
 /** Reduces a URL to its host and path, which are the same for HTTPS and SSH. */
@@ -19,14 +20,11 @@ export const comparableRepository = (repo: string): string =>
     .replace(/:(\d+\/)?/, '/')
     .toLowerCase();
 
-/**
- * Describes the directory that is about to be uploaded. It writes nothing, and needs no git.
- * @param files the digest of the upload's files
- */
+/** Describes the directory that is about to be uploaded. It writes nothing, and needs no git. */
 export async function readLocalOrigin(
   root: string,
-  files: string,
   signal: AbortSignal,
+  upload?: Pick<PreparedUpload, 'digest' | 'executables'>,
 ): Promise<UploadOrigin> {
   const { ino, birthtimeNs } = await stat(root, { bigint: true });
   const machine = loadNodeMount()?.machineId ?? (await readSourceText('/etc', 'machine-id')) ?? '';
@@ -37,7 +35,8 @@ export async function readLocalOrigin(
     // Without a creation time, a new directory may get the inode of a deleted one.
     inode: birthtimeNs > 0 ? digestOf(`${ino} ${birthtimeNs}`) : '',
     ...(await readRepository(root, signal)),
-    files,
+    files: upload?.digest ?? '',
+    executables: upload?.executables,
   };
 }
 

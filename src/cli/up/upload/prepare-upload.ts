@@ -32,6 +32,8 @@ export interface PreparedUpload {
   commit: string;
   /** Identifies the names and the contents of the files, without data, owners and modes. */
   digest: string;
+  /** Identifies the names of the executable ones. */
+  executables: string;
   /** The number and the total size of the files. */
   files: number;
   bytes: number;
@@ -57,7 +59,8 @@ export async function prepareUpload(
     leaves.push(await leafOf(root, entry, signal));
     if (leaves.length % HASH_BATCH_SIZE === 0) await yieldToEventLoop();
   }
-  const code = leaves.filter((_, index) => !files[index]?.isData).map(({ path, blob }) => [path, blob.id]);
+  const code = leaves.filter((_, index) => !files[index]?.isData);
+  const digestOf = (value: unknown) => objectOf('blob', Buffer.from(JSON.stringify(value))).id;
   const manifest = manifestOf(scan.entries, {
     rootStats: await stat(root),
     writable: needs.writable,
@@ -72,7 +75,8 @@ export async function prepareUpload(
   }
   return {
     ...commitOfLeaves(leaves),
-    digest: objectOf('blob', Buffer.from(JSON.stringify(code))).id,
+    digest: digestOf(code.map(({ path, blob }) => [path, blob.id])),
+    executables: digestOf(code.filter(({ mode }) => mode === '100755').map(({ path }) => path)),
     root,
     files: files.length,
     bytes: files.reduce((sum, entry) => sum + bytesOfEntry(entry), 0),
