@@ -22,11 +22,11 @@ const holdSchema = z.looseObject({
   node: z.string(),
   /** The node that served the app when the hold started. Same as `node` unless the app moves. */
   from: z.string(),
-  /** Seconds to hold beyond `cutover.hold`. Older peers ignore this and stop at `cutover.hold`. */
+  /** Seconds to hold beyond `cutover.hold`. */
   longer: z.int().positive().optional(),
   /**
    * The record that is about to be committed, if it has sites that are not being served. The
-   * app's own containers can use them during their startup. Older peers ignore this.
+   * app's own containers can use them during their startup.
    */
   next: z.string().optional(),
   /** The operation's request ID. */

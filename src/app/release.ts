@@ -87,17 +87,17 @@ export const releaseSchema = z.object({
   /** The services whose images are built, and those that are the same as in the running release. */
   built: z.array(z.string()),
   unchanged: z.array(z.string()),
-  /** The Docker resources that the release needs on its node. Older peers omit this. */
+  /** The Docker resources that the release needs on its node. */
   host: hostNeedsSchema.optional(),
-  /** The variables that covey supplies, with the services that use them. Older peers omit this. */
+  /** The variables that covey supplies, with the services that use them. */
   variables: z.array(z.object({ name: z.string(), services: z.array(z.string()) })).optional(),
-  /** Faults that do not prevent a deploy. Older peers send none. */
+  /** Faults that do not prevent a deploy. */
   warnings: z.array(z.string()).default([]),
   /** The same warnings with structured fields. Use `readWarnings`. */
   warningDetails: warningDetailsSchema,
-  /** The driver of replicated volumes. Older peers omit this. */
+  /** The driver of replicated volumes. */
   driver: z.string().optional(),
-  /** The release's resources outside its compose project. Older peers omit this. */
+  /** The release's resources outside its compose project. */
   outside: outsideSchema.nullish(),
   /**
    * The maximum resources that the services may use. Set only for a tenant's app, after the tenant

@@ -1,6 +1,6 @@
 // A message quotes a program's output as a block: lines that are indented by four spaces, below
 // the sentence that they belong to. The block is plain text inside the message, so it survives
-// gRPC, journals, the history and older clients.
+// gRPC, journals and the history.
 
 const INDENT = '    ';
 

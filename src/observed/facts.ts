@@ -64,7 +64,6 @@ const containerFact = z.object({
   state: z.string(),
   health: z.string(),
   restarts: z.number(),
-  /** Older peers omit `down` and `oneOff`. */
   down: z.boolean().default(false),
   oneOff: z.boolean().default(false),
   /** Why the container is unhealthy, if its health check reports a reason. */
@@ -84,7 +83,7 @@ const volumeFact = z.object({
   newestAt: z.number(),
   isDamaged: z.boolean().optional(),
   diverged: z.array(z.string()).transform((names) => names.slice(0, MAX_SNAPSHOT_NAMES)),
-  /** The safety snapshots from a removal or an undo. Older peers omit this. */
+  /** The safety snapshots from a removal or an undo. */
   kept: z
     .array(z.string())
     .default([])
@@ -98,16 +97,16 @@ const volumeFact = z.object({
   replicatedAt: z.number(),
   intervalMs: z.number(),
   replicationError: errorText,
-  /** Evidence that the node's clock is wrong. Older peers omit this. */
+  /** Evidence that the node's clock is wrong. */
   clockDoubt: errorText.default(''),
-  /** Subvolumes that are nested in the volume. Version 0.1.0 omits these and `trouble`. */
+  /** Subvolumes that are nested in the volume. */
   subvolumes: z
     .array(truncatedTo(MAX_PATH_CHARS))
     .transform((paths) => paths.slice(0, MAX_PATHS))
     .default([]),
   /** Why the volume cannot be replaced or replicated. */
   trouble: errorText.default(''),
-  /** The reason of the resulting problem. An older peer omits it and adds the fix to `trouble`. */
+  /** The reason of the resulting problem. */
   troubleReason: z.string().optional(),
   /** These describe the rounds of the volume's app on its master. */
   durability: truncatedTo(20).optional(),
@@ -147,7 +146,7 @@ const findingFact = z.object({
   state: z.string(),
   found: errorText,
   hint: errorText,
-  /** Set if the finding concerns one app. An older peer sends one finding for all apps instead. */
+  /** Set if the finding concerns one app. */
   app: z.string().optional(),
   reason: z.string().optional(),
   subject: z.string().optional(),
@@ -173,7 +172,7 @@ const siteFact = z.object({
   urls: z.array(z.object({ url: truncatedTo(MAX_PATH_CHARS), cause: z.string() })),
 });
 
-/** When the peer started, and whether it is ready to send notifications. Older peers omit this fact. */
+/** When the peer started, and whether it is ready to send notifications. */
 const notifierFact = z.object({ startedAt: z.number(), hasChannels: z.boolean() });
 
 /** A recently delivered notification: a hash of the event, and when the node observed the event. */

@@ -4,7 +4,7 @@ import { InlineCode } from '../ui/inline-code.tsx';
 
 type Warning = Pick<Problem, 'reason' | 'message' | 'fix'>;
 
-/** Returns the warnings of a reply. An older peer sends only strings. */
+/** Returns the warnings of a reply. Some replies have only strings. */
 export function warningsIn(reply?: { warnings: string[]; warningDetails?: Warning[] } | null): Warning[] {
   const { warnings = [], warningDetails = [] } = reply ?? {};
   return warningDetails.length > 0 ? warningDetails : warnings.map((message) => ({ reason: '', message }));

@@ -60,7 +60,7 @@ export async function uninstall(
     );
     await unfinishedRemoval(cluster).write(destinations);
   }
-  // The script is sent along, because older nodes do not have it.
+  // The script is sent along, because a node whose setup failed may not have it.
   const script = await readFile(new URL('../../../node/uninstall.sh', import.meta.url), 'utf8');
   // All apps stop while every node is still up, so that none is killed for a lost lease or fails over.
   for (const { flag, ...step } of [

@@ -28,8 +28,7 @@ export interface NodeTenants {
 }
 
 /**
- * Prepares the node for a tenant's app, or rejects the app, before anything stops. This is a
- * separate step so that an older peer fails on it, instead of running the app like an operator's.
+ * Prepares the node for a tenant's app, or rejects the app, before anything stops.
  * It needs no undo, because an unused network is removed automatically.
  */
 export const admitStep = defineNodeStep({

@@ -1,4 +1,4 @@
-// The steps that compare the access to the node of two releases. An older peer rejects them.
+// The steps that compare the access to the node of two releases.
 import { join } from 'node:path';
 import { z } from 'zod';
 import { withoutUrlCredentials } from '../../access/repositories.ts';

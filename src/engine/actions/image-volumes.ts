@@ -22,7 +22,7 @@ export const imageVolumesResult = z.object({
   origins: originsSchema,
   /** The new value of `image_volumes` in the settings. */
   volumes: appSettingsSchema.shape.image_volumes,
-  /** The new value of `prebuilt` in the settings. A peer of version 0.3.0 returns none. */
+  /** The new value of `prebuilt` in the settings. */
   prebuilt: appSettingsSchema.shape.prebuilt,
   warnings: warningDetailsSchema,
 });

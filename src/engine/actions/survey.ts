@@ -54,7 +54,7 @@ export const surveyResult = z.object({
   volumes: z.array(z.string()),
   /**
    * The existing volumes that do not use covey's driver. `isPlain` is true for a directory of
-   * the `local` driver, as opposed to a mount of other storage. Older peers do not report this.
+   * the `local` driver, as opposed to a mount of other storage.
    */
   outsideStore: z
     .record(
@@ -145,13 +145,13 @@ export const surveyResult = z.object({
       }),
     )
     .optional(),
-  /** The `required` resources that do not exist. Older peers do not report this. */
+  /** The `required` resources that do not exist. */
   missing: z.array(outsideResourceSchema).optional(),
-  /** The result of `standby`. Older peers do not report this. */
+  /** The result of `standby`. */
   standbyObstacle: standbyObstacleSchema.optional(),
   /** The same for a node that is only proposed as the slave. It does not become a warning. */
   proposalObstacle: standbyObstacleSchema.optional(),
-  /** The needs of the running release, if requested and if it is here. Older peers do not report this. */
+  /** The needs of the running release, if requested and if it is here. */
   releaseNeeds: hostNeedsSchema.optional(),
   /** Volume -> the paths of the subvolumes inside it, if it has any. */
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),

@@ -15,7 +15,6 @@ import {
   snapshotDigestSchema,
 } from '../../volumes/digest.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
-import { isUnknownCall } from '../../workflows/calls.ts';
 import type { CopyOptions, ReplicaComparison } from '../containers/index.ts';
 import type { ReplicaChecks } from '../volumes/index.ts';
 import { type Damage, readFailoverTest, repairableDamageOf, updateFailoverTest } from './test-state.ts';
@@ -110,9 +109,7 @@ async function compareVolume(
       if (signal.aborted) throw thrown;
       const { code, message } = asCoveyError(thrown);
       if (code === 'not-found' && attempt < MAX_ATTEMPTS) continue;
-      const detail = isUnknownCall(thrown)
-        ? `${master} runs an older version of covey`
-        : singleLine(message).replace(/[.]$/, '');
+      const detail = singleLine(message).replace(/[.]$/, '');
       return { result: 'skipped', detail };
     }
     const { damage, summary, mayBeOnlyGoodCopy } = findings;

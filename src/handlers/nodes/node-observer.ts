@@ -307,7 +307,7 @@ export function createNodeObserver(deps: {
 
 /**
  * Returns a check's gossip entries by name. Each app gets its own entry, because a tenant may see
- * only the findings of their apps. An older peer shows each entry as a separate line.
+ * only the findings of their apps.
  */
 function findingFacts({ apps, ...finding }: CheckResult): [string, Fact<'finding'>][] {
   const { check } = finding;

@@ -49,7 +49,7 @@ const hello = z.object({
   identity: uuid,
   /** The snapshot is needed for only one operation, so neither side pins it as the common one. */
   passing: z.boolean().optional(),
-  /** The snapshot is an earlier one, for which no other transfer waits. Version 0.3.0 ignores this. */
+  /** The snapshot is an earlier one, for which no other transfer waits. */
   background: z.boolean().optional(),
   /** The app may run from this data, so R accepts no damaged parent. */
   precopy: z.boolean().optional(),

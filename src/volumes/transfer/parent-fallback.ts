@@ -28,7 +28,7 @@ const FALLBACK_AFTER_FAILURES = { otherParent: 2, fullCopy: 3 };
 /** A full copy that has failed too must not be repeated with each retry. */
 const PAUSE_AFTER_FAILED_COPY_MS = 10 * MINUTE_MS;
 
-/** An error from the other node has only a code and a message, and older peers cannot add to that. */
+/** An error from the other node has only a code and a message. */
 const BTRFS_FAILED = /btrfs (send|receive)`? exited/;
 const OUT_OF_SPACE = /volume store is full|no space left on device|disk quota exceeded/i;
 const OTHER_NODE_FAULT = /read-only file system|cannot allocate memory|too many open files/i;

@@ -247,7 +247,6 @@ async function planChange(
   if (caller) steps.acknowledge();
   return {
     copySteps: isNewSlave ? planReplicaCopy({ deployRoot, insecure, app: existing, images, to: slave }) : [],
-    // Older peers must be able to read the journal, so the plan has a name that they support.
     commit: { app, operation: 'deploy', purpose: 'replica', steps: steps.list, warnings },
     record,
   };

@@ -90,7 +90,7 @@ export async function openNodeRecovery(deps: NodeRecoveryDeps): Promise<NodeReco
   const recoveryOf: NodeRecovery['recoveryOf'] = async (node, signal) => {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(QUERY_TIMEOUT_MS)]);
     const options = { signal: limit, deadline: QUERY_TIMEOUT_MS };
-    // A node that is off or has an older version is a normal case, and is queried again later.
+    // A node that is off is a normal case, and is queried again later.
     const reply = await call(node, peerMethods.LastRecovery, {}, options).catch(() => undefined);
     return reply?.recovery ? parseRecoveryRecord(reply.recovery) : undefined;
   };

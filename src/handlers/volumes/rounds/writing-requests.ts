@@ -64,7 +64,7 @@ export async function openWritingRequests(deps: WritingRequestDeps): Promise<Wri
     }),
     tasks: {
       async 'writing requests'(signal) {
-        // The scheduled round covers a write whose notice is lost, or whose master is of an older version.
+        // The scheduled round covers a write whose notice is lost.
         const onError = (thrown: unknown) =>
           logger.debug(`Cannot report a write: ${asCoveyError(thrown).message}`);
         const onWrite = (id: string) => void handle(id, 'finished', signal).catch(onError);

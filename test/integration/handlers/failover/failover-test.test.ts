@@ -148,11 +148,11 @@ it('starts the newest complete set, and changes neither the app nor its replica'
   await expectNothingLeft();
 });
 
-it('passes with a warning if the master is too old for a comparison', async () => {
-  masterDigest.mockRejectedValue(new CoveyError('failed', 'Unknown call.', { cause: { code: 12 } }));
+it('passes with a warning if the master cannot take part in a comparison', async () => {
+  masterDigest.mockRejectedValue(new CoveyError('unavailable', 'n1 is unreachable.'));
   const warnings = (await runTest()).flatMap(({ warningDetail }) => warningDetail ?? []);
   expect(warnings).toMatchObject([
-    { reason: 'replica-not-compared', message: expect.stringContaining('runs an older version') },
+    { reason: 'replica-not-compared', message: expect.stringContaining('n1 is unreachable') },
   ]);
   expect(failoverTestRow(APP, state() ?? {})).toMatchObject({ error: '', comparison: 'skipped' });
 });
