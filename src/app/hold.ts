@@ -4,7 +4,7 @@ import { HOLD_PREFIX } from './keys.ts';
 
 /**
  * The value of `covey/hold/<app>`. It specifies where requests are held while the app is stopped
- * for a cutover. Only the running operation writes it, under the app's lock. The receiving node
+ * for a cutover. The running operation writes it under the app's lock, or else a master before a handover. The receiving node
  * must be ready before any node sends to it, so a hold passes through these states:
  *
  * - `preparing` (moves and failovers): `node` holds the requests that reach it. Other nodes route as usual.
@@ -43,6 +43,9 @@ export const isHoldFinished = ({ state }: Hold): boolean => state === 'open' || 
 
 /** The most seconds that covey adds to `cutover.hold`. Browsers give up after 5 minutes. */
 export const MAX_EXTRA_HOLD_S = 240;
+
+/** The `operation` of a hold that a master has started for a handover. */
+export const HANDOVER_HOLD = 'handover';
 
 export const holdKey = (app: string): string => `${HOLD_PREFIX}${app}`;
 

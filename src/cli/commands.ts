@@ -20,6 +20,7 @@ const groups: Readonly<Record<string, Entries>> = {
   'Everyday commands:': {
     up: async () => (await import('./up/up.ts')).upCommand(),
     status: async () => (await import('./status/status.ts')).statusCommand(),
+    top: async () => (await import('./status/top.ts')).topCommand(),
     logs: async () => (await import('./containers/logs.ts')).logsCommand(),
     exec: async () => (await import('./containers/exec.ts')).execCommand(),
     run: async () => (await import('./containers/run.ts')).runOneOffCommand(),

@@ -58,6 +58,10 @@ function isFailing(container: ContainerStatus): boolean {
   );
 }
 
+/** Whether the node reports a crash loop of the container's service. It looks healthy between its crashes. */
+const isCrashing = ({ findings = [] }: NodeStatus, { app, service }: ContainerStatus): boolean =>
+  findings.some((each) => each.reason === 'crash-loop' && each.app === app && each.subject === service);
+
 /**
  * Returns whether the master's last report has no running container of the app, although no stop is
  * recorded. With a stop, the remaining services may all be finished tasks.
@@ -73,7 +77,9 @@ export function hasServiceFaults(app: ExistingRecord, nodes: readonly NodeStatus
   const reachableNodes = appNodes.flatMap((node) => currentReportOf(nodes, node) ?? []);
   return (
     serviceProblems(app, reachableNodes).length > 0 ||
-    reachableNodes.some(({ containers }) => containersOf(app.name, containers).some(isFailing))
+    reachableNodes.some((node) =>
+      containersOf(app.name, node.containers).some((each) => isFailing(each) || isCrashing(node, each)),
+    )
   );
 }
 
@@ -94,19 +100,22 @@ export function localServiceStates(
   });
 }
 
-/** Returns a problem for each container that is restarting, dead or unhealthy. */
+/** Returns a problem for each container that is restarting, dead or unhealthy, except in a reported crash loop. */
 export function containerProblems(nodes: readonly NodeStatus[]): Problem[] {
-  return nodes.flatMap(({ name: node, containers = [] }) =>
-    containers.filter(isFailing).map(({ app, name, state, health }) =>
-      statusProblem('container-failing', {
-        app,
-        node,
-        subject: name,
-        message: `Container ${name} of ${app} on ${node} is ${state === 'running' ? health : state}.`,
-        fix: `Run \`covey logs ${app} --node ${node}\` to find the cause.`,
-      }),
-    ),
-  );
+  return nodes.flatMap((report) => {
+    const { name: node, containers = [] } = report;
+    return containers
+      .filter((each) => isFailing(each) && !isCrashing(report, each))
+      .map(({ app, name, state, health }) =>
+        statusProblem('container-failing', {
+          app,
+          node,
+          subject: name,
+          message: `Container ${name} of ${app} on ${node} is ${state === 'running' ? health : state}.`,
+          fix: `Run \`covey logs ${app} --node ${node}\` to find the cause.`,
+        }),
+      );
+  });
 }
 
 /** Returns the problems of an app's services, except those that `containerProblems` covers. */

@@ -11,7 +11,7 @@ export const CLUSTER_SETTING_KEYS: readonly string[] = [
   ...['email', 'ca', 'caRoot', 'nameServers'].map((name) => `acme.${name}`),
   'baseDomain',
   ...Object.keys(DEFAULT_CATALOGS),
-  ...['edge.trusted', 'edge.proxyProtocol', 'git.key', 'git.knownHosts'],
+  ...['edge.trusted', 'edge.proxyProtocol', 'git.key', 'git.knownHosts', 'limits'],
   ...['issuer', 'client', 'secret', 'sites', 'scopes', 'user', 'domain'].map((name) => `login.${name}`),
   ...['allowUnverifiedEmail', 'groups', 'roles', 'session', 'ca'].map((name) => `login.${name}`),
 ];

@@ -13,6 +13,7 @@ import {
 } from './docker-call.ts';
 import { createEarlyHealth, type EarlyHealthApi } from './early-health.ts';
 import { type ExecOptions, type ExecSession, type ExecSettings, execInContainer, openExec } from './exec.ts';
+import { type ContainerExit, watchExits } from './exits.ts';
 import { createImageApi, type ImageApi } from './images/images.ts';
 import { type LogLine, type LogOptions, streamLogLines } from './log-lines.ts';
 import { createNetworkApi, type NetworkApi } from './networks.ts';
@@ -50,6 +51,8 @@ export interface Engine
     project?: string;
     onError?: (error: CoveyError) => void;
   }): AsyncGenerator<Container[]>;
+  /** Yields each exit of a container. It ends when the signal aborts or Docker stops. */
+  watchExits(signal: AbortSignal): AsyncGenerator<ContainerExit>;
   /**
    * Returns the bytes that a project's containers have written outside their volumes. Docker scans
    * every file to compute this.
@@ -168,6 +171,8 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
         onOtherChange: earlyHealth.onPassed,
         ...options,
       }),
+
+    watchExits: (signal) => watchExits(docker, socket, signal),
 
     checkHealthNow: earlyHealth.checkHealthNow,
 

@@ -8,6 +8,8 @@
 //   frozen.ID        by the watchdog, or the peer in its place: the container is frozen for the lease
 //   suspended.ID     by the watchdog: the container's threads also have a pending SIGSTOP
 //   killed.PROJECT   by the watchdog: when it will have killed the app's containers
+//   apps             by the peer: the projects of this node's apps, which the watchdog may kill for memory
+//   oom.ID           by the watchdog: it has killed a process of the container for memory
 //   docker           by node/lifecycle: `stopped`, `shutdown` or `crashed`, until Docker has started again
 //   peer             by the peer, every second: the time. The watchdog kills a peer that stops writing it.
 //   starting         by the peer: it has just started, so the next peer can tell that it crashed early
@@ -53,6 +55,9 @@ export interface HostWatchdog extends Watchdog {
   markFrozen(containerId: string, isFrozen: boolean): void;
   /** Returns why Docker is not running, if systemd has reported that. */
   dockerState(): 'stopped' | 'crashed' | undefined;
+  setApps(projects: readonly string[]): void;
+  /** Returns the containers in which the watchdog has killed a process for memory since the last call. */
+  takeMemoryKills(): string[];
   /** Shows that the peer's event loop runs. */
   heartbeat(): void;
   isStarting(): boolean;
@@ -138,6 +143,15 @@ export function openWatchdog(run: string, time: Clock, logger: Pick<Logger, 'err
       const state = read('docker');
       return state === 'stopped' || state === 'crashed' ? state : undefined;
     },
+    setApps(projects) {
+      const text = projects.join('\n');
+      if (read('apps') !== text) write('apps', text);
+    },
+    takeMemoryKills: () =>
+      filesLike(/^oom\.[0-9a-f]{64}$/).map((name) => {
+        remove(name);
+        return name.slice('oom.'.length);
+      }),
     heartbeat: () => void write('peer', `${Math.floor(time.now())}`),
     isStarting: () => read('starting') !== undefined,
     setStarting: (isStarting) => void (isStarting ? write('starting', '') : remove('starting')),

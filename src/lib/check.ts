@@ -24,6 +24,11 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
   app: string;
   /** The reason of the status problem. docs/reference/problems.md lists the values. */
   reason:
+    | 'out-of-memory'
+    | 'out-of-processes'
+    | 'crash-loop'
+    | 'store-filled'
+    | 'disk-limit-exceeded'
     | 'cron-job-failed'
     | 'update-failed'
     | 'replica-rebuild-failed'

@@ -21,6 +21,7 @@ import { nodesFeature } from '../handlers/nodes/feature.ts';
 import { operationsFeature } from '../handlers/operations/feature.ts';
 import { plansFeature } from '../handlers/plans/feature.ts';
 import { releasesFeature } from '../handlers/releases/feature.ts';
+import { resourcesFeature } from '../handlers/resources/feature.ts';
 import { routesFeature } from '../handlers/routes/feature.ts';
 import { secretsFeature } from '../handlers/secrets/feature.ts';
 import { sitesFeature } from '../handlers/sites/feature.ts';
@@ -73,9 +74,10 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
   const up = upFeature(core, operations, secrets, releases, sites);
   const backups = backupsFeature(core, secrets, volumes, containers, images, certificates, config);
   const doctor = doctorFeature(core, releases, certificates);
-  const failover = failoverFeature(core, secrets, reconciler, containers, apps, volumes);
+  const resources = resourcesFeature(core);
+  const failover = failoverFeature(core, secrets, reconciler, containers, apps, volumes, resources);
   const status = statusFeature(core, access, follow, backups, failover);
-  const metrics = await metricsFeature(core, access, backups, sites, disks, certificates);
+  const metrics = await metricsFeature(core, access, backups, sites, disks, certificates, resources);
 
   // Tasks, jobs, checks, step hooks and shutdown steps run in this order.
   const all = [
@@ -103,7 +105,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     failover,
     secrets,
     config,
-    nodesFeature(core, volumes, tenants, doctor),
+    resources,
+    nodesFeature(core, volumes, tenants, doctor, resources),
     doctor,
     status,
     await eventsFeature(core, status),

@@ -15,6 +15,8 @@ export interface Caller {
   /** The name for the history and logs. It includes the token that the caller used, if any. */
   name: string;
   role: CertificateRole | UserRole;
+  /** Set if covey itself has decided on the operation, so that it changes no user's choice. */
+  isAutomatic?: boolean | undefined;
   /** The plain user name. This and `tokenId` are set after authentication. */
   user?: string | undefined;
   tokenId?: string | undefined;

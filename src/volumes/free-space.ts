@@ -5,21 +5,39 @@ import { pollFor } from '../lib/retry.ts';
 /** A copy of files leaves this much of the store free, because a full store would stop the other apps. */
 const RESERVE = { fraction: 0.05, maxBytes: GIB };
 
-const CHECK_INTERVAL_MS = 500;
+const NEARLY_FULL_FRACTION = 0.02;
+
+const CHECK_INTERVAL_MS = 200;
 
 /** A slow check is repeated less often, so that it uses a small share of the disk's time. */
 const PAUSE_FACTOR = 5;
+
+/** The size of a file system and its free space, in bytes. */
+export interface StoreSpace {
+  size: number;
+  free: number;
+}
+
+export async function readStoreSpace(path: string): Promise<StoreSpace> {
+  const { bavail, blocks, bsize } = await statfs(path);
+  return { size: blocks * bsize, free: bavail * bsize };
+}
+
+export const reserveBytesOf = ({ size }: StoreSpace): number =>
+  Math.min(RESERVE.maxBytes, RESERVE.fraction * size);
+
+/** Whether covey starts to make space. That begins before copies of files are refused. */
+export const isNearlyFull = (space: StoreSpace): boolean =>
+  space.free < Math.max(2 * reserveBytesOf(space), NEARLY_FULL_FRACTION * space.size);
 
 /** Returns a check that fails if the store is almost full and has less free space than at first. */
 export function createFreeSpaceCheck(path: string, fullError: Error): () => Promise<void> {
   let initialBytes: number | undefined;
   return async () => {
-    const { bavail, blocks, bsize } = await statfs(path);
-    const freeBytes = bavail * bsize;
-    initialBytes ??= freeBytes;
-    const reserve = Math.min(RESERVE.maxBytes, RESERVE.fraction * blocks * bsize);
+    const space = await readStoreSpace(path);
+    initialBytes ??= space.free;
     // A round that deletes files must be able to run on a full store.
-    if (freeBytes < reserve && freeBytes < initialBytes) throw fullError;
+    if (space.free < reserveBytesOf(space) && space.free < initialBytes) throw fullError;
   };
 }
 

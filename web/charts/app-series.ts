@@ -70,6 +70,11 @@ function usageCharts(nodes: readonly PastUse[], timing: SeriesTiming, isMultiNod
   return [
     { ...singleLineChart(t('CPU'), CHART_UNITS.percent, cpu), top: 1 },
     singleLineChart(t('Memory'), CHART_UNITS.bytes, memory),
+    singleLineChart(
+      t('Disk'),
+      CHART_UNITS.bytes,
+      combine((node) => toValues(node.diskMb ?? [], 1_000_000), Math.max),
+    ),
     singleLineChart(t('Replica lag'), CHART_UNITS.milliseconds, lag),
   ];
 }

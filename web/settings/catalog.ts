@@ -47,6 +47,11 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
     ),
     example: '192.0.2.53',
   },
+  limits: {
+    title: t('Default limits'),
+    description: t('The limits of an app without its own, from its next deploy on.'),
+    example: '{memory: 2G, processes: 4096}',
+  },
   'git.key': {
     title: t('SSH key'),
     description: t('The private key for git repositories and SFTP backups. Only its public key is shown.'),

@@ -1,4 +1,5 @@
 // The settings that belong to a release. They are stored in the record's `settings`.
+
 import { z } from 'zod';
 import { CATALOG_PREFIX, templateIdOf } from '../../lib/catalog.ts';
 import { rehearsalExtension } from '../definition/allowed-hosts.ts';
@@ -9,6 +10,7 @@ import { takeoverExtension } from '../definition/takeover.ts';
 import { isPushedRepo } from '../pushed.ts';
 import { changeSettings, type SettingsChange } from '../settings/change.ts';
 import { domainAddress, formatDomain, parseDomain } from '../settings/domain.ts';
+import { limitsSchema } from '../settings/limits.ts';
 import { type AppSettings, appSettingsSchema, gitSourceOf, type PathUse } from '../settings/settings.ts';
 import { type AppState, defineSetting, HIDDEN, type SettingRow, unlessEmpty, withFields } from './row.ts';
 
@@ -225,6 +227,12 @@ export const OVERRIDE_ROWS = {
     example: '{ every: 6h, keep: "1d:1w:4w" }',
     guide: 'backups',
     schema: backupExtension,
+  }),
+  ...overrideRow('limits', {
+    help: "Limits for each container, and for the app's data. They replace those of the compose file.",
+    example: '{ memory: 1G, cpus: 2, disk: 20G }',
+    guide: 'limits',
+    schema: limitsSchema,
   }),
   ...overrideRow('cron', {
     help: 'Cron jobs, by name.',

@@ -5,6 +5,7 @@ import { joinProxyNetwork } from '../proxy-networks.ts';
 import type { SettingsContext } from './context.ts';
 import { withProtectedData } from './data/protect.ts';
 import { declaredSettings } from './extension.ts';
+import { withLimits } from './limits.ts';
 import { findModelDifferences } from './model-differences.ts';
 import { withPrebuiltImages } from './prebuilt-images.ts';
 import { ensureResolvableName } from './routes/container-names.ts';
@@ -29,7 +30,9 @@ export function applySettings(loaded: ProjectModel, context: SettingsContext): P
   const routes = context.settings.data_only
     ? { model: withForwardedPorts(source, context), summary: {} }
     : withRoutes(source, context);
-  const data = withProtectedData(routes.model, context);
+  const declared = declaredSettings(extension);
+  const limited = withLimits(routes.model, declared.limits ?? undefined, context.settings.default_limits);
+  const data = withProtectedData(limited.model, context);
   // The summary of the routes quotes the model, while that of the data has plain text.
   const routesSummary = appSummarySchema.parse(mapModelStrings(routes.summary, unescapeText));
   const differences = findModelDifferences({
@@ -43,7 +46,11 @@ export function applySettings(loaded: ProjectModel, context: SettingsContext): P
   const summary = mergeSummaries([
     routesSummary,
     data.summary,
-    { differences, startFirst: [...startFirst, ...(declaredSettings(extension)['start-first'] ?? [])] },
+    {
+      differences,
+      problems: limited.problems,
+      startFirst: [...startFirst, ...(declared['start-first'] ?? [])],
+    },
   ]);
   const final = withPrebuiltImages({ model: data.model, summary }, source, context);
   return { ...final.model, [SUMMARY_KEY]: mapModelStrings(final.summary, escapeText) };

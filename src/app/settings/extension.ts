@@ -32,7 +32,15 @@ export function parseCoveyExtension(xCovey: unknown): { extension: CoveyExtensio
 }
 
 /** The keys that only an app with settings applies. */
-const SETTINGS_KEYS = ['name', ...Object.keys(PROJECT_ROWS), 'variables', 'master', 'replica', 'slave'];
+const SETTINGS_KEYS = [
+  'name',
+  ...Object.keys(PROJECT_ROWS),
+  'variables',
+  'limits',
+  'master',
+  'replica',
+  'slave',
+];
 
 /** Returns the keys of a valid `x-covey` that are set and take effect only in an app with settings. */
 export const declaredSettingKeys = (extension: CoveyExtension): string[] =>

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { restrictedSitesOf } from '../protection.ts';
+import { defaultLimitsSchema } from './limits.ts';
 import { uploadOriginSchema } from './upload-origin.ts';
 
 /** A directory that `covey up` uploaded, or a branch on a git server. */
@@ -93,6 +94,8 @@ export const appSettingsSchema = z.looseObject({
   start_first: z.array(z.string()).optional(),
   /** Values that replace keys of `x-covey`, such as `backup`. */
   overrides: z.record(z.string(), z.unknown()).optional(),
+  /** The cluster's setting `limits` at the time of the deploy. */
+  default_limits: defaultLimitsSchema.loose().optional(),
   /** The user's choices, and every path that an earlier release stored as data. */
   paths: z.array(pathSettingSchema).default([]),
   /**

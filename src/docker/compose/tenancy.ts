@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { appNetworkOf, CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
-import { serviceLimitsOf } from '../../access/service-limits.ts';
+import { serviceLimitsOf, withServiceLimits } from '../../access/service-limits.ts';
 import type { ProjectModel, ProjectNetwork, ProjectService } from '../../app/compose/model.ts';
 import { ROUTES_KEY } from '../../app/definition/service-routes.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -126,26 +126,12 @@ function replacedValuesOf(service: ProjectService): Record<string, unknown> {
   return Object.fromEntries(Object.entries(service).filter(([key]) => REPLACED_KEYS.includes(key)));
 }
 
-/**
- * Applies a tenant's limits to a service. Drops memory reservations, because Docker rejects one
- * that exceeds the limit, and does so only when the container starts.
- */
+/** Applies a tenant's limits and restrictions to a service. */
 function withLimits(declared: ProjectService, runtime: string | undefined): ProjectService {
-  const { logging: _, mem_reservation: __, ...service } = declared;
-  const { deploy, security_opt: security, cap_drop: dropped } = service;
-  const { limits: _limits, reservations, ...others } = deploy?.resources ?? {};
-  const { memory: ___, ...reserved } = reservations ?? {};
-  const resources = { ...others, ...(reservations && { reservations: reserved }) };
-  const { cpus, memory, pids } = serviceLimitsOf(service);
+  const { logging: _, ...service } = withServiceLimits(declared, serviceLimitsOf(declared));
+  const { security_opt: security, cap_drop: dropped } = service;
   return {
     ...service,
-    // Compose rejects a file that sets the same limit in two places.
-    ...(deploy && { deploy: { ...deploy, resources } }),
-    cpus,
-    mem_limit: `${memory}`,
-    // This limit applies to the sum of memory and swap.
-    memswap_limit: `${memory}`,
-    pids_limit: pids,
     security_opt: [
       ...(security ?? []).filter((each) => !each.startsWith(NO_NEW_PRIVILEGES)),
       `${NO_NEW_PRIVILEGES}:true`,

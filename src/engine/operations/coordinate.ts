@@ -179,6 +179,7 @@ export function createCoordinator(deps: EngineContext, context: CoordinatedOpera
       // The journal has this step by now, so the master can no longer withdraw the promise.
       if (existing && (await lacksPromise(deps.kv, existing, signal)))
         throw new CoveyError('refused', `${app} cannot fail over automatically: ${UNPROMISED_REPLICA}.`);
+      await hold.adoptHandover(signal);
       const withdraw = async (termMs: number) =>
         (await deps.peer(deps.node).WithdrawConfirmation({ master: lease.holder, termMs }, { signal }))
           .remainingMs;

@@ -1,6 +1,7 @@
 import { usualStartupMs } from '../../app/history.ts';
 import {
   formatHold,
+  HANDOVER_HOLD,
   type Hold,
   type HoldState,
   holdKey,
@@ -46,6 +47,8 @@ export interface RequestHold {
    * the lock is lost; those of `Kv`.
    */
   begin(request: HoldRequest, generation: number, signal: AbortSignal): Promise<void>;
+  /** Takes over the hold that the previous master has started for its handover to this node, if there is one. */
+  adoptHandover(signal: AbortSignal): Promise<void>;
   /**
    * Returns how long requests have waited beyond the request's `longer`, in milliseconds, or
    * undefined if none are held.
@@ -138,6 +141,12 @@ export function createRequestHold(
       : Math.min(seconds, Math.floor((MAX_EXTRA_HOLD_S - stopSeconds) / 2));
   };
 
+  const adoptHandover = async (signal: AbortSignal): Promise<void> => {
+    const found = await deps.kv.get(key, { signal, consistent: true });
+    const hold = found && parseHold(found.value);
+    if (hold?.operation === HANDOVER_HOLD && hold.state === 'held' && hold.node === deps.node) active = hold;
+  };
+
   return {
     begin: async (request, generation, signal) => {
       const {
@@ -151,9 +160,11 @@ export function createRequestHold(
         hasNewLinks,
       } = request;
       if (isDown) {
-        active = { node, from, next };
+        if (changesMaster) await adoptHandover(signal);
+        const adopted = active;
+        active = { node, from, ...adopted, next };
         // A node rejects forwarded requests until it has applied the hold.
-        if (changesMaster)
+        if (changesMaster && !adopted)
           await findUnconfirmed(await write(active, 'preparing', signal), [node], [], signal);
         // Most apps start without their sites, so a node that does not confirm them is no error.
         const nodes = hasNewLinks ? liveMemberNames(await deps.members()) : [node];
@@ -207,6 +218,7 @@ export function createRequestHold(
       // No client may reach the next sites, so they follow the hold. They load while the app stops.
       if (next !== undefined) await write(active, 'held', signal);
     },
+    adoptHandover,
     waited: () => held && Math.max(0, performance.now() - held.since - held.stopSeconds * 1_000),
     startup: () => (held?.startupSeconds ? held.startupSeconds * 1_000 : undefined),
     heldFor: () => held && performance.now() - held.ready,

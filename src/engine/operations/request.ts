@@ -103,7 +103,7 @@ export function commonRequestFields(
   | 'emit'
 > {
   const { name: by, tenant, deployScope } = caller;
-  const requester = { by, caller: delegatorOf(caller) };
+  const requester = { by, ...(!caller.isAutomatic && { caller: delegatorOf(caller) }) };
   return {
     requestId: requestIdOf(requestId),
     ...requester,

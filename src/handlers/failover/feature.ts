@@ -14,12 +14,15 @@ import { createStoreProbe } from '../../volumes/store-probe.ts';
 import { type AppsFeature, failOverAutomatically } from '../apps/index.ts';
 import type { ContainersFeature } from '../containers/index.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { ResourcesFeature } from '../resources/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import { failoverSetVolumesIn, type VolumesFeature } from '../volumes/index.ts';
 import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './automatic-failover.ts';
 import { replicaComparisonJobs } from './comparison-schedule.ts';
 import { releaseStoppedApps } from './docker-stop.ts';
+import { runEarlyMoves } from './early-moves.ts';
 import { type HandoverDeps, runHandovers } from './handover.ts';
+import { createHandoverHolds } from './handover-hold.ts';
 import { handoverProblemSource, isStoreFull } from './handover-readiness.ts';
 import { pausedAppProblems, reportInterruptions } from './interruptions.ts';
 import { createAppLocator } from './locate-app.ts';
@@ -62,12 +65,14 @@ export function failoverFeature(
     docker,
     store,
     gossip,
+    assembled,
   }: Core,
   { vault }: SecretsFeature,
   reconciler: { startWithLease: RestartApp },
   { runCopy }: ContainersFeature,
   { readNeeds }: AppsFeature,
   { sendLastState, replicaChecks }: Pick<VolumesFeature, 'sendLastState' | 'replicaChecks'>,
+  { imminentFiller }: Pick<ResourcesFeature, 'imminentFiller'>,
 ): FailoverFeature {
   const deps: FailoverDeps = {
     ...engine,
@@ -95,6 +100,7 @@ export function failoverFeature(
     fault: () => fault,
     acceptsHandovers: (node) => !unsupportedNodesOf(cachedPeers(gossip)).includes(node),
     sendLastState,
+    holds: createHandoverHolds(engine),
     onUnsentState: (app) => {
       unsent.add(app);
       publishFault();
@@ -172,6 +178,10 @@ export function failoverFeature(
       handovers: async (signal) => {
         await proxies.waitForView(signal);
         await runHandovers(handoverDeps, AbortSignal.any([signal, dockerStopping.signal]));
+      },
+      'moves off a full store': async (signal) => {
+        await proxies.waitForView(signal);
+        await runEarlyMoves({ ...engine, imminentFiller, deploy: assembled().calls.Deploy }, signal);
       },
       'automatic failover': async (signal) => {
         await proxies.waitForView(signal);

@@ -9,6 +9,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { pollFor } from '../../lib/retry.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import type { VolumesFeature } from '../volumes/index.ts';
+import type { HandoverHolds } from './handover-hold.ts';
 import { handoverObstacleOf, isAffectedBy } from './handover-readiness.ts';
 import type { NodeFault } from './node-fault.ts';
 import { failoverSituationOf } from './readiness.ts';
@@ -33,6 +34,7 @@ export interface HandoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   /** Returns whether the node's peer takes over the apps that a lease releases. */
   acceptsHandovers(node: string): boolean;
   sendLastState: VolumesFeature['sendLastState'];
+  holds: HandoverHolds;
   /** Is called if the slave takes the app over from the previous replica. */
   onUnsentState(app: string): void;
   /** The clock of `fault`. */
@@ -114,8 +116,12 @@ export async function runHandovers(deps: HandoverDeps, signal: AbortSignal): Pro
       await handovers.whileFrozen(name, waitForDocker);
       if (deps.fault()?.part !== 'docker') return;
     }
+    // With any other fault, the app has not responded for a while, and Consul may not either.
+    const held = isNew && deps.fault()?.part === 'space' && leasedApps().find((app) => app.name === name);
+    if (held) await deps.holds.begin(held, signal);
     await release(name);
     await end(name);
+    if (held) await deps.holds.abandon(name, signal);
   }
 
   /** Returns when the fault has ended, or the app has another master. */

@@ -43,6 +43,7 @@ export async function startMetricsExporter(deps: {
   backupState: () => BackupState | undefined;
   sites: () => ScrapeState['sites'];
   diskState: () => ScrapeState['disks'];
+  figures?: () => ScrapeState['apps'];
   kv: Pick<Kv, 'get'>;
   recognise: AuthenticateCaller | undefined;
   logger: Logger;
@@ -99,6 +100,9 @@ export async function startMetricsExporter(deps: {
       },
       get sites() {
         return deps.sites();
+      },
+      get apps() {
+        return deps.figures?.();
       },
       get disks() {
         return deps.diskState();

@@ -3,6 +3,7 @@ import type { BackupsFeature } from '../backups/index.ts';
 import type { CertificatesFeature } from '../certificates/index.ts';
 import type { DisksFeature } from '../disks/index.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { ResourcesFeature } from '../resources/index.ts';
 import type { SitesFeature } from '../sites/index.ts';
 import { startMetricsExporter } from './exporter.ts';
 import { METRICS_ACCESS_RULES } from './rules.ts';
@@ -21,11 +22,13 @@ export async function metricsFeature(
   { sites }: SitesFeature,
   { diskState }: DisksFeature,
   certificates: CertificatesFeature,
+  resources: ResourcesFeature,
 ): Promise<MetricsFeature> {
   const { config, metrics, peers, gossip, proxies } = core;
   const { kv, memory, logger } = core.cluster;
+  const { figures, ...history } = await openUsageHistory(core, certificates, resources);
   return {
-    ...(await openUsageHistory(core, certificates)),
+    ...history,
     rules: METRICS_ACCESS_RULES,
     serve: (server) =>
       startMetricsExporter({
@@ -39,6 +42,7 @@ export async function metricsFeature(
         backupState,
         sites,
         diskState,
+        figures,
         kv,
         recognise,
         logger,

@@ -5,6 +5,7 @@ import type { NodeDiskState } from '../disks/index.ts';
 import type { MonitoredSite } from '../sites/index.ts';
 import type { BackupHealth, MemberHealth } from './protection.ts';
 import type { ReadinessChecks } from './server.ts';
+import type { AppFigures } from './usage/app-resources.ts';
 
 /** The state of a node at the time of a scrape. Times are in unix milliseconds. */
 export interface ScrapeState {
@@ -30,6 +31,7 @@ export interface ScrapeState {
   /** The URLs that this node monitors. */
   sites: readonly MonitoredSite[];
   disks?: NodeDiskState | undefined;
+  apps?: readonly AppFigures[] | undefined;
   /** The apps with scheduled updates whose master this node is. */
   updates: readonly { app: string; hasFailed: boolean }[];
   /** The apps whose master this node is and that have had no slave since a failover. */
@@ -92,11 +94,54 @@ const LOAD_GAUGES = [
   ['covey_store_free_bytes', 'Free space in the volume store.', 'storeFreeBytes'],
 ] as const;
 
+/** The figures of `covey top`: metric name, help text, the field with the value, and its factor. */
+const APP_GAUGES = [
+  [
+    'covey_app_cpus',
+    "CPUs that the app's containers on this node have used in the last 5 seconds.",
+    'cpuPercent',
+    0.01,
+  ],
+  [
+    'covey_app_memory_bytes',
+    "Memory of the app's containers on this node, without the inactive page cache.",
+    'memoryBytes',
+    1,
+  ],
+  ['covey_app_processes', "Processes and threads of the app's containers on this node.", 'processes', 1],
+  [
+    'covey_app_disk_bytes',
+    "Size of the app's replicated volumes, if this node is its master.",
+    'diskBytes',
+    1,
+  ],
+  [
+    'covey_app_hourly_requests',
+    'Requests for the app that this node has served in the last hour.',
+    'requests',
+    1,
+  ],
+  [
+    'covey_app_hourly_errors',
+    'Requests for the app in the last hour that got a status of 500 or above on this node.',
+    'errors',
+    1,
+  ],
+] as const;
+
 /**
  * All gauges of the node's state. The label values are apps, volumes and nodes, so there are at
  * most a few hundred.
  */
 const definitions: readonly GaugeDefinition[] = [
+  ...APP_GAUGES.map(
+    ([name, help, field, factor]): GaugeDefinition => ({
+      name,
+      help,
+      labels: ['app'],
+      samples: ({ apps = [] }) => apps.map((each): Sample => [each[field] * factor, { app: each.app }]),
+    }),
+  ),
   {
     name: 'covey_check_ok',
     help: '1 if a check of /readyz (grpc, records, proxies, consul) passes, else 0. The consul check does not affect readiness.',

@@ -7,7 +7,10 @@ export const METRICS_ACCESS_RULES: AccessRules = {
     staff: READERS,
     tenant: {
       ...noApps,
-      filterResponse: ({ apps = [] }, view) => ({ apps: apps.filter(({ app }) => view.owns(app)) }),
+      filterResponse: ({ apps = [], resources = [] }, view) => ({
+        apps: apps.filter(({ app }) => view.owns(app)),
+        resources: resources.filter(({ app }) => view.owns(app)),
+      }),
     },
   },
   Loads: { does: 'view the load of nodes', staff: READERS },

@@ -10,6 +10,7 @@ import { version } from '../../lib/version.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { DoctorFeature } from '../doctor/index.ts';
 import type { Core, Feature } from '../feature.ts';
+import type { ResourcesFeature } from '../resources/index.ts';
 import { clusterHealth } from '../status/index.ts';
 import type { TenantsFeature } from '../tenants/index.ts';
 import type { VolumesFeature } from '../volumes/index.ts';
@@ -35,6 +36,7 @@ export function nodesFeature(
   volumes: VolumesFeature,
   { diskUsage }: TenantsFeature,
   { allPeriodicChecks }: DoctorFeature,
+  { findingChanges, isDataWatched }: ResourcesFeature,
 ): Feature {
   const { config, consul, docker, store, gossip, proxies, watched, cluster, recovery } = core;
   const { node, memory, logger } = cluster;
@@ -61,13 +63,14 @@ export function nodesFeature(
   watched.containers.subscribe(observer.containers);
   watched.clock.subscribe(observer.volumes);
   volumes.replicationChanges.subscribe(observer.replication);
+  findingChanges.subscribe(observer.checks);
   const onMembers = detectLostServer(node, consul.client.interruptBlockingQueries);
   watched.memory.subscribe(() => onMembers(gossip.members() ?? []));
   const recoveryDeps = { config, consul: consul.client, recovery, view: watched.view.get, logger };
   const agentDeps = { node, members: consul.members, agent: recovery.agent };
   const cachedAddress = () => consul.members.recent()?.find(({ name }) => name === node)?.address;
   const network = createNodeNetwork({ config, gossip, watched, cluster }, recovery);
-  const placement = createPlacementInputs(core);
+  const placement = createPlacementInputs(core, isDataWatched);
   return {
     rules: NODE_ACCESS_RULES,
     periodicChecks: [osUpdatesCheck(config.state)],

@@ -57,6 +57,8 @@ export interface NodeObserver {
   volumes(): void;
   /** Call when the replication state has changed. It is published within a second. */
   replication(): void;
+  /** Call when the result of a periodic check has changed, so that it is published at once. */
+  checks(): void;
   /** Polls the state that triggers no events, until the signal aborts. Never throws. */
   run(signal: AbortSignal): Promise<void>;
 }
@@ -281,6 +283,7 @@ export function createNodeObserver(deps: {
       publishServing();
     },
     volumes: publishVolumes,
+    checks: () => checksDue.set(),
     replication: () => noteReplication('state'),
     run: async (signal) => {
       const watching = watchVolumeStore(store.root, {
@@ -312,7 +315,10 @@ export function createNodeObserver(deps: {
 function findingFacts({ apps, ...finding }: CheckResult): [string, Fact<'finding'>][] {
   const { check } = finding;
   if (apps === undefined) return [[check, finding]];
-  return apps.map((each) => [`${check}/${each.app}/${each.subject ?? ''}`, { check, ...each }]);
+  return apps.map((each) => [
+    `${check}/${each.app}/${each.subject ?? ''}/${each.reason}`,
+    { check, ...each },
+  ]);
 }
 
 /** Returns the volumes that containers mount from outside the store at `root`. */

@@ -1,4 +1,4 @@
-import { formatHold, type Hold, isHoldFinished, parseHold } from '../../app/hold.ts';
+import { formatHold, HANDOVER_HOLD, type Hold, isHoldFinished, parseHold } from '../../app/hold.ts';
 import { HOLD_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import type { ClusterContext } from '../../cluster/context.ts';
 import { type KvEntry, untilKeyExists } from '../../consul/kv.ts';
@@ -52,6 +52,8 @@ export async function cleanUpHolds(
       if (performance.now() - unchangedSince(entry) >= after) await kv.remove(key, modifyIndex, signal);
       return;
     }
+    // The master may have died since.
+    if (hold.operation === HANDOVER_HOLD && performance.now() - unchangedSince(entry) < after) return;
     const app = key.slice(HOLD_PREFIX.length);
     if (await isInOperation({ kv, locks }, app, signal)) return;
     const state = nextState(hold);

@@ -42,7 +42,7 @@ import type { ProblemTimes } from './problem-times.ts';
 import { protectionProblems } from './protection-problems.ts';
 import { type RecoveryFixDeps, withRecoveryFixes } from './recovery-fixes.ts';
 import { assessApps, type RiskDeps } from './risks.ts';
-import { runtimeProblems } from './status.ts';
+import { findingProblems, runtimeProblems } from './status.ts';
 
 interface AppRow extends App {
   name: string;
@@ -212,8 +212,7 @@ async function newerImages(
   signal: AbortSignal,
 ): Promise<AppImage[]> {
   const query = queryAppImages(peer, record.master, { app, now: false, withinMs: REGISTRY_WAIT_MS }, signal);
-  // The error is ignored: an unreachable master is reported as a problem, and an older one does not
-  // have this call.
+  // The error is ignored: an unreachable master is reported as a problem.
   const images = await query.catch(() => []);
   return images.filter(({ outdated }) => outdated);
 }
@@ -282,6 +281,7 @@ function describeApp(
       quarantines.map(({ part = '', error = '' }) => ({ node, part, error })),
     ),
     problems: [
+      ...findingProblems(reports).filter(({ app, severity }) => app === name && severity === 'error'),
       ...runtimeProblems(records, reports),
       ...replicationProblems(volumes, records.readable, reports, now),
       ...records.readable.flatMap((app) =>

@@ -34,6 +34,7 @@ import type { Problem } from '../../lib/problem.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import { changeReplica, type DeployDeps, deployOrRehearse, type ReleaseSpec } from '../apps/index.ts';
+import { loadSettingsDocument, parseLimitsSetting } from '../config/index.ts';
 import { assertServesProtected, protectionWithRequested, rulesOfNewTemplateApp } from '../routes/index.ts';
 import type { SecretsFeature } from '../secrets/index.ts';
 import type { HostDnsChecks } from '../sites/index.ts';
@@ -177,6 +178,8 @@ async function completeSpec(
   const mayChangeNetworks =
     !existing?.record.domains.length || (Boolean(request.source) && !hasRestrictedSite(existing.record));
   if (mayChangeNetworks) settings = { ...settings, keeps_host_network: true };
+  // A tenant's quota has its own defaults.
+  if (!owner) settings = await withDefaultLimits(deps, settings, signal);
   const edit = variableEditOf(app, settings, request.changes);
   if (request.variables || edit) {
     const { variables: current, ...others } = settings;
@@ -212,6 +215,15 @@ async function completeSpec(
       accepted_warnings: acceptedWarningsAfter(request, plan.warnings, existing?.record),
     }),
   };
+}
+
+async function withDefaultLimits(
+  { kv }: UpDeps,
+  { default_limits: _, ...settings }: AppSettings,
+  signal: AbortSignal,
+): Promise<AppSettings> {
+  const text = (await loadSettingsDocument(kv, signal))?.settings.limits?.value;
+  return text === undefined ? settings : { ...settings, default_limits: parseLimitsSetting(text) };
 }
 
 /** Validates the request against the records and the nodes. It changes nothing. */

@@ -1,13 +1,14 @@
-import { statfs } from 'node:fs/promises';
 import { DURABLE_PREFIX } from '../../app/keys.ts';
 import { openContainerFreezer } from '../../docker/freezer.ts';
 import { createMountAccess } from '../../docker/mount-access.ts';
 import type { SnapshotSetSteps } from '../../engine/actions/snapshots.ts';
 import { transferSteps, volumeSteps } from '../../engine/actions/table.ts';
 import type { Check } from '../../lib/check.ts';
+import { poll } from '../../lib/retry.ts';
 import { logFailedWrite } from '../../lib/state-file.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import { readStoreSpace } from '../../volumes/free-space.ts';
 import { createPurger, findClockProblem, openPurgeTimes, type Purger } from '../../volumes/purge.ts';
 import { openReplicationStates, type ReplicationStates } from '../../volumes/replicas.ts';
 import type { VolumeSnapshot } from '../../volumes/store.ts';
@@ -23,6 +24,7 @@ import { purgeJobs } from './jobs/purge-jobs.ts';
 import { replicationJobs, replicationPermissionJobs } from './jobs/replication-jobs.ts';
 import { snapshotJobs } from './jobs/snapshot-jobs.ts';
 import { createSnapshotChooser } from './jobs/snapshots-to-send.ts';
+import { createSpaceRecovery, SPACE_RECOVERY_INTERVAL_MS } from './jobs/space-recovery.ts';
 import { createLastStateSender, type SendLastState } from './last-state/last-state.ts';
 import { createReplicaChecks, type ReplicaChecks, replicaCheckHandlers } from './replica-checks.ts';
 import { cloneHandler, snapshotHandler } from './restore.ts';
@@ -121,6 +123,16 @@ export async function volumesFeature({
   const checkClock = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
     findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, checkClock });
+  const readSpace = () => readStoreSpace(store.root);
+  const recoverSpace = createSpaceRecovery({
+    node,
+    kv,
+    logger,
+    store,
+    purger,
+    readSpace,
+    view: watched.view.get,
+  });
   const history = historyJobs({
     ...engine,
     gossip,
@@ -128,7 +140,7 @@ export async function volumesFeature({
     pins,
     replicas,
     past: await openPastSnapshots(config.state, logger),
-    freeShare: () => statfs(store.root).then(({ bavail, blocks }) => bavail / blocks),
+    freeShare: () => readSpace().then(({ free, size }) => free / size),
   });
   return {
     pace,
@@ -195,6 +207,16 @@ export async function volumesFeature({
     appKeyPrefix: DURABLE_PREFIX,
     tasks: {
       ...writing.tasks,
+      'space recovery': (signal) =>
+        poll(
+          () => recoverSpace(signal),
+          {
+            intervalMs: SPACE_RECOVERY_INTERVAL_MS,
+            waitsFirst: true,
+            onError: ({ message }) => logger.warn(`Cannot delete snapshots to make space: ${message}`),
+          },
+          signal,
+        ),
       'cleanup after removed nodes': (signal) =>
         runDepartedNodeCleanup({ members, pins, replicas, logger }, signal),
     },

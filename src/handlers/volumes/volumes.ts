@@ -17,7 +17,7 @@ import {
   volumeTroubleFix,
 } from './problems.ts';
 import { queryRetention } from './retention.ts';
-import { durableWriteProblems } from './rounds/problems.ts';
+import { durableWriteProblems, heavyReplicationNotices } from './rounds/problems.ts';
 import { safetySnapshotNotices } from './snapshot-notices.ts';
 
 /**
@@ -107,6 +107,7 @@ export const volumeProblemSource: ProblemSource = ({ apps, nodes, now }) => {
       ...volumeProblems(nodes),
       ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
       ...durableWriteProblems(apps, nodes),
+      ...heavyReplicationNotices(apps, nodes),
       ...error,
     ],
     [...subvolumeNotices(nodes), ...notice],

@@ -52,7 +52,9 @@ const isAppProxy = (handler: unknown): handler is JsonObject =>
  * connection to the app while it waits, so Caddy buffers nothing, and a stream flows afterwards.
  */
 function gatedProxy(proxy: JsonObject, durable: DurableGate): JsonObject {
-  const confirm = { handle: [askPeer('confirm', durable)] };
+  // A client error confirms no write, and anyone can cause one.
+  const isClientError = { vars_regexp: { '{http.reverse_proxy.status_code}': { pattern: '^4' } } };
+  const confirm = { match: [{ not: [isClientError] }], handle: [askPeer('confirm', durable)] };
   const copy = (status: unknown) => ({ handle: [{ handler: 'copy_response', status_code: status }] });
   const own = objectsIn(proxy.handle_response).map(({ status_code: status, routes, ...others }) => ({
     ...others,

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { snapshotSubvolume } from '../btrfs.ts';
+import { repeatCheck } from '../free-space.ts';
 import { createKeyedLock } from '../keyed-lock.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { VolumeSnapshot, VolumeStore } from '../store.ts';
@@ -14,6 +15,7 @@ import { createParentFallbacks } from './parent-fallback.ts';
 import { commonParents, filterUnmodifiedSnapshots, findSnapshotByIdentity } from './parents.ts';
 import { removeSnapshotParts } from './parts.ts';
 import type { SnapshotPins } from './pins.ts';
+import { createReceiveSpace } from './receive-space.ts';
 import type { Mandate } from './send.ts';
 import { canReceiveIncrements, openSnapshotStaging, sweepSnapshotStaging } from './staging.ts';
 import { newestReceiveStreamVersion, type StreamVersion } from './stream-version.ts';
@@ -80,6 +82,7 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
   let probedVersion: StreamVersion | undefined;
   const locked = createKeyedLock();
   const fallbackOf = createParentFallbacks();
+  const startSpaceCheck = createReceiveSpace(store.root);
 
   return async (socket, caller, signal) => {
     const link = createTransferLink(socket, { other: caller.name, signal, times });
@@ -159,7 +162,8 @@ export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<Rece
     if (staging === null) answer();
     else {
       const disablesCopyOnWrite = common === null && hello.copyOnWrite === false;
-      bytes = await receiveStream(link, staging.directory, { answer, disablesCopyOnWrite }).catch(
+      const checkSpace = await startSpaceCheck(hello.volume);
+      bytes = await receiveStream(link, staging.directory, { answer, disablesCopyOnWrite, checkSpace }).catch(
         (thrown: unknown) => {
           fallback.recordFailure(common?.mine ?? null, asCoveyError(thrown));
           throw thrown;
@@ -249,6 +253,7 @@ interface StreamOptions {
   /** Requests the stream. */
   answer: () => void;
   disablesCopyOnWrite: boolean;
+  checkSpace: (receivedBytes: number) => Promise<void>;
 }
 
 /**
@@ -258,7 +263,7 @@ interface StreamOptions {
 async function receiveStream(
   link: TransferLink,
   directory: string,
-  { answer, disablesCopyOnWrite }: StreamOptions,
+  { answer, disablesCopyOnWrite, checkSpace }: StreamOptions,
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
@@ -269,8 +274,11 @@ async function receiveStream(
   const earlyExit = child.done.then(() => {
     throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');
   });
+  const check = () => checkSpace(link.received());
+  // The checks end only with the stream, so this settles before it only if one of them fails.
+  const outOfSpace = new Promise<never>((_, reject) => repeatCheck(check, stop.signal).catch(reject));
   try {
-    const { bytes, later } = await Promise.race([link.receive('end', into), earlyExit]);
+    const { bytes, later } = await Promise.race([link.receive('end', into), earlyExit, outOfSpace]);
     if (later) return null;
     const receivedBytes = link.received();
     if (bytes !== receivedBytes) {
@@ -280,7 +288,8 @@ async function receiveStream(
       );
     }
     into.end();
-    await child.done;
+    await Promise.race([child.done, outOfSpace]);
+    await check();
     return bytes;
   } finally {
     stop.abort();

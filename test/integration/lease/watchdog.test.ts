@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, rmdir, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -154,14 +155,19 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
     await until(async () => expect(await isFrozen()).toBe(false));
   });
 
-  it('kills a frozen app only if the node is out of memory', async () => {
+  /** Starts the watchdog on a node that seems to have 200 MB. */
+  async function startWithMemory() {
     const [meminfo, pressure] = [path.join(directory, 'meminfo'), path.join(directory, 'pressure')];
-    // The app's one small process has more than a tenth of this memory.
-    const setAvailable = (kilobytes: number) =>
-      writeFile(meminfo, `MemTotal: 100 kB\nMemAvailable: ${kilobytes} kB\n`);
-    await setAvailable(50);
-    await writeFile(pressure, 'full avg10=60.00 avg60=20.00 avg300=5.00 total=1\n');
-    const mounts = `mount --bind "$1" /proc/meminfo && { [ ! -e ${PRESSURE} ] || mount --bind "$2" ${PRESSURE}; }`;
+    // The files are not truncated, because the watchdog could read an empty one.
+    const write = (file: string, text: string) => writeFile(file, text, { flag: 'r+' });
+    const digits = (value: number) => `${value}`.padStart(6, '0');
+    async function set(availablePercent: number, stalls: { some: number; full: number }) {
+      await write(pressure, `some avg10=${digits(stalls.some)}\nfull avg10=${digits(stalls.full)}\n`);
+      await write(meminfo, `MemTotal: 200000 kB\nMemAvailable: ${digits(availablePercent * 2_000)} kB\n`);
+    }
+    await Promise.all([meminfo, pressure].map((file) => writeFile(file, '')));
+    await set(25, { some: 0, full: 0 });
+    const mounts = `mount --bind "$1" /proc/meminfo && mount --bind "$2" ${PRESSURE}`;
     const command = [
       'sh',
       '-c',
@@ -172,13 +178,80 @@ describe.runIf(process.platform === 'linux' && process.getuid?.() === 0)('the wa
       SCRIPT,
       directory,
     ];
-    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: now() + 600_000 }]);
     child = spawn('unshare', ['--mount', ...command], { stdio: 'ignore' });
-    await until(async () => expect(await isFrozen()).toBe(true));
-    const frozenAt = now();
-    await until(() => expect(watchdog.appliedAt()).toBeGreaterThan(frozenAt + 5_500));
-    expect(await isFrozen()).toBe(true);
-    await setAvailable(1);
+    await afterRound();
+    return set;
+  }
+
+  /** Adds a process with that much memory to a container's cgroups, and returns its ID. */
+  async function allocate({ directory: cgroupDirectory }: FreezerCgroup, megabytes: number) {
+    const perl = 'vec($data, $ARGV[0] - 1, 8) = 1; $| = 1; print "allocated"; sleep 600';
+    const join =
+      'for each in /sys/fs/cgroup/memory/$0 /sys/fs/cgroup/$1; do [ ! -d $each ] || echo $$ > $each/cgroup.procs; done';
+    const relative = path.relative(CGROUPS, cgroupDirectory);
+    const script = `${join}; exec perl -e "$2" "$3"`;
+    const hog = spawn('sh', [
+      '-c',
+      script,
+      relative.replace('freezer/', ''),
+      relative,
+      perl,
+      `${megabytes * 1e6}`,
+    ]);
+    onTestFinished(() => void hog.kill('SIGKILL'));
+    await once(hog.stdout, 'data');
+    return `${hog.pid}`;
+  }
+
+  const scoreOf = async (pid: string) =>
+    (await readIfExists(`/proc/${pid}/oom_score_adj`))?.trim() ?? 'killed';
+
+  it.runIf(existsSync(PRESSURE)).each([
+    ['all tasks wait for memory', 60_000, 3, { some: 60, full: 60 }],
+    ['the lease is late', 4_900, 8, { some: 60, full: 0 }],
+  ])(
+    'kills the process that has grown, and not a larger one, if %s',
+    async (_, leaseMs, available, stalls) => {
+      const { stdout } = await runCommand('docker', [
+        ...['run', '--detach', '--name', `${APP}-db`, '--network', 'none'],
+        ...['--label', `com.docker.compose.project=${PROJECT}db`, TINY_IMAGE, 'sleep', '600'],
+      ]);
+      onTestFinished(() => engine.removeContainer(`${APP}-db`, { force: true }));
+      const [other] = (await findFreezerCgroups(CGROUPS, [stdout.trim()])).values();
+      const database = await allocate(other, 80);
+      watchdog.setApps([PROJECT, `${PROJECT}db`]);
+      const setMemory = await startWithMemory();
+      const leak = await allocate(cgroup, 60);
+      const scores = () => Promise.all([leak, database].map(scoreOf));
+
+      await setMemory(available, { some: 0, full: 0 });
+      await until(async () => expect(await scores()).toEqual(['1000', '0']));
+      await setMemory(25, { some: 60, full: 60 });
+      await until(async () => expect(await scores()).toEqual(['0', '0']));
+      expect(watchdog.takeMemoryKills()).toEqual([]);
+
+      await setMemory(available, stalls);
+      watchdog.setDeadlines([{ app: 'neighbor', freezeAt: now() + leaseMs, killAt: now() + 600_000 }]);
+      await until(async () => expect(await scoreOf(leak)).toBe('killed'));
+      await setMemory(25, stalls);
+      expect([await scoreOf(database), watchdog.takeMemoryKills()]).toEqual([
+        expect.stringMatching(/^\d/),
+        [id],
+      ]);
+      expect(await engine.container(APP)).toMatchObject({ state: 'running', restarts: 0 });
+    },
+  );
+
+  it.runIf(existsSync(PRESSURE))('kills a frozen app only if the node is out of memory', async () => {
+    watchdog.setApps([PROJECT]);
+    const setMemory = await startWithMemory();
+    await allocate(cgroup, 60);
+    await setMemory(25, { some: 60, full: 60 });
+    watchdog.setDeadlines([{ app: APP, freezeAt: 0, killAt: now() + 600_000 }]);
+    await afterRound();
+    await afterRound();
+    expect([await isFrozen(), watchdog.takeMemoryKills()]).toEqual([true, []]);
+    await setMemory(1, { some: 60, full: 60 });
     await until(() => expect(watchdog.takeKilled([APP])).toMatchObject([{ app: APP }]));
     await until(async () => expect(await engine.container(APP)).toMatchObject({ state: 'exited' }));
   });

@@ -5,9 +5,11 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
 import { duplexPair } from 'node:stream';
 import { describe, expect, it } from 'vitest';
+import { diskUsageOf } from '../../../src/handlers/tenants/disk-quota.ts';
 import { runCommand } from '../../../src/lib/command.ts';
 import { openPeerStream, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { createSubvolume, showSubvolume } from '../../../src/volumes/btrfs.ts';
+import { readStoreSpace, reserveBytesOf } from '../../../src/volumes/free-space.ts';
 import { startBtrfsSend } from '../../../src/volumes/transfer/btrfs-process.ts';
 import { createTransferLink, type TransferLink } from '../../../src/volumes/transfer/link.ts';
 import type { TransferHello } from '../../../src/volumes/transfer/messages.ts';
@@ -128,6 +130,31 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
       });
       expect(await snapshotNames(two)).toEqual([]);
       await rm(path.join(small.path, 'ballast'));
+      await expectCleanRetry({ one, two }, snapshot);
+      await cleanup.run();
+    } finally {
+      await small.dispose();
+    }
+  });
+
+  it("when the data would take the receiver's last free space", async () => {
+    const { one, snapshot, bytes } = await pairWithData().then(async (pair) => ({
+      ...pair,
+      bytes: await diskUsageOf([pair.one.store.volumePath('db')], AbortSignal.timeout(30_000)),
+    }));
+    const small = await makeBtrfs('2G');
+    try {
+      const space = await readStoreSpace(small.path);
+      const ballast = Math.floor(space.free - bytes - reserveBytesOf(space) / 2);
+      await runCommand('fallocate', ['-l', `${ballast}`, path.join(small.path, 'ballast')]);
+      const two = await startNode('node2', small.path);
+      await expect(handOver(one, two, { snapshot })).rejects.toMatchObject({
+        code: 'refused',
+        message: expect.stringContaining('stay free for the apps on this node'),
+      });
+      expect(await snapshotNames(two)).toEqual([]);
+      await rm(path.join(small.path, 'ballast'));
+      await runCommand('sync', ['--file-system', small.path]);
       await expectCleanRetry({ one, two }, snapshot);
       await cleanup.run();
     } finally {

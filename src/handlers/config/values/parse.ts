@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { load } from 'js-yaml';
 import type { z } from 'zod';
+import { type DefaultLimits, defaultLimitsSchema } from '../../../app/settings/limits.ts';
 import { splitSettingKey } from '../../../config/cluster-keys.ts';
 import { peerSettings } from '../../../config/load.ts';
 import type { Config } from '../../../config/schema.ts';
@@ -86,4 +87,11 @@ export function parseWebhookSetting(key: string, text: string): Config['webhooks
   if (secretFile !== undefined) throw invalidSettingError(key, '`secret` instead of `secretFile`');
   const webhook = parseWith(webhookSetting(), key, others);
   return ca === undefined ? webhook : { ...webhook, ca: parseCaCertificates(key, ca) };
+}
+
+/** Parses the cluster's default limits. Errors: `invalid`. */
+export function parseLimitsSetting(text: string): DefaultLimits {
+  const { data } = defaultLimitsSchema.safeParse(parseYaml('limits', text));
+  if (data) return data;
+  throw invalidSettingError('limits', 'a mapping such as {memory: 2G, cpus: 2, processes: 4096, disk: 50G}');
 }

@@ -12,6 +12,7 @@ import {
   CA_SETTING_KEYS,
   invalidSettingError,
   parseCaCertificates,
+  parseLimitsSetting,
   parsePeerSetting,
   parseWebhookSetting,
 } from './parse.ts';
@@ -56,6 +57,7 @@ export async function validateSetting(
   }
   if (group === 'catalog') parseCatalogSetting(key, text);
   else if (group === 'addresses') parseAddressList(key, text);
+  else if (key === 'limits') parseLimitsSetting(text);
   else if (key === 'git.knownHosts') await assertKnownHosts(text, signal);
   else if (group !== 'registry') parsePeerSetting(key, text);
   else if (!/^[^\s:]+:./s.test(text))

@@ -5,6 +5,7 @@ import type { NodeAppRequests__Output as NodeAppRequests } from '../../../genera
 import { HOUR_MS } from '../../../lib/durations.ts';
 import type { RpcHandlers } from '../../../rpc/handler.ts';
 import { ownerIn, parseUsageKey, usageKeyOf } from './app-keys.ts';
+import { type AppFigures, sumFigures } from './app-resources.ts';
 import { queryLiveNodes } from './live-nodes.ts';
 import { USAGE_RANGES, type UsageRange } from './ranges.ts';
 import { type SeriesStore, totalOf } from './series-store.ts';
@@ -13,9 +14,10 @@ const MAX_POINTS = 24;
 
 const isWithinLastHour = (day: readonly number[]) => day.length * USAGE_RANGES.day.intervalMs <= HOUR_MS;
 
-/** Reports the requests that this node has served, by app. It reads only memory. */
+/** Reports the requests that this node has served and the resources in use, by app. It reads only memory. */
 export function nodeUsageHandler(
   sites: Pick<SeriesStore<'requests'>, 'keys' | 'series'>,
+  figures: () => AppFigures[],
 ): RpcHandlers['Peer']['Usage'] {
   return async ({ at }) => {
     const byApp = Map.groupBy(sites.keys(USAGE_RANGES.day), (key) => usageKeyOf(parseUsageKey(key)));
@@ -26,7 +28,7 @@ export function nodeUsageHandler(
       const day = requestsIn(USAGE_RANGES.day);
       return { app, owner, day, hour: isWithinLastHour(day) ? requestsIn(USAGE_RANGES.hour) : [] };
     });
-    return { apps };
+    return { apps, resources: figures() };
   };
 }
 
@@ -52,7 +54,14 @@ export function usageHandler(
     const apps = [...Map.groupBy(current, ({ app }) => app)]
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([app, nodes]) => ({ app, ...summarize(nodes) }));
-    return { apps, problems };
+    return {
+      apps,
+      problems,
+      resources: sumFigures(
+        view,
+        replies.flatMap(({ resources }) => resources),
+      ),
+    };
   };
 }
 

@@ -45,12 +45,10 @@ export function createTrafficCounter(
     caddy: () => Pick<Container, 'id' | 'name'> | undefined;
     engine: Pick<Engine, 'logLines'>;
     view: () => Pick<ClusterView, 'apps'> | undefined;
-    /** Is called for each app that has received requests since the previous poll. */
-    onRequests?: (app: string) => void;
   },
   now: () => number = Date.now,
 ): TrafficCounter {
-  const { caddy, engine, view, onRequests } = deps;
+  const { caddy, engine, view } = deps;
   const sites = createSeriesStore<SiteMetric>(['requests', 'errors', 'slowMs'], MAX_SITES, now);
   const polls = createSeriesStore(['idle'], 1, now);
   const responseTimes = createResponseTimeTracker(now);
@@ -79,7 +77,6 @@ export function createTrafficCounter(
         ? responseTimes.add(key, range, durationsMs, weight)
         : Math.max(0, before) + counts[metric] * weight,
     );
-    onRequests?.(parseUsageKey(key).app);
   }
 
   async function readLog(signal: AbortSignal): Promise<void> {

@@ -7,7 +7,9 @@ import type { NodeLoad } from '../../../generated/covey/v1/NodeLoad.ts';
 import { publishedFactsOf } from '../../../observed/node-facts.ts';
 import { type CertificatesFeature, createCertificateLister } from '../../certificates/index.ts';
 import type { Core, Feature } from '../../feature.ts';
+import type { ResourcesFeature } from '../../resources/index.ts';
 import { ownerIn, reconcileUsageKeys } from './app-keys.ts';
+import { type AppFigures, nodeFiguresOf } from './app-resources.ts';
 import { createAppUsageHistory } from './app-usage-history.ts';
 import { openUsageHistoryFile } from './history-file.ts';
 import { parseUsageRange, sampleEachBucket, timeAxisOf } from './ranges.ts';
@@ -20,36 +22,44 @@ import { createTrafficCounter } from './traffic-counter.ts';
 export async function openUsageHistory(
   { config, docker, gossip, watched, cluster }: Core,
   { storage }: CertificatesFeature,
-): Promise<Feature> {
+  { usage, data }: ResourcesFeature,
+): Promise<Feature & { figures(): AppFigures[] }> {
   const { node, logger } = cluster;
   const { containers, view } = watched;
   const loads = createLoadHistory({ node, states: gossip.states, contacts: gossip.contacts });
-  const apps = createAppUsageHistory({
+  const sources = {
     node,
-    engine: docker,
-    containers: containers.get,
+    usage,
+    data,
     view: view.get,
     volumes: () => {
       const own = gossip.states().get(node);
       return own ? publishedFactsOf(own).volumes : [];
     },
-  });
+  };
+  const apps = createAppUsageHistory(sources);
   const traffic = createTrafficCounter({
     caddy: () => containers.get().find(({ name }) => name === config.caddyContainer),
     engine: docker,
     view: view.get,
-    onRequests: apps.markActive,
   });
-  const stores = { nodes: loads.store, apps: apps.store, sites: traffic.sites, polls: traffic.polls };
+  const figures = () => nodeFiguresOf({ ...sources, sites: traffic.sites }, Date.now());
+  const stores = {
+    nodes: loads.store,
+    apps: apps.store,
+    disks: apps.disks,
+    sites: traffic.sites,
+    polls: traffic.polls,
+  };
   const file = await openUsageHistoryFile(join(config.state, 'usage'), stores, logger);
   view.subscribe((current) => {
-    if (current) for (const store of [stores.apps, stores.sites]) reconcileUsageKeys(store, current);
+    if (current)
+      for (const store of [stores.apps, stores.disks, stores.sites]) reconcileUsageKeys(store, current);
   });
 
   const history: AppHistoryReader = ({ app, owner, range: rangeName }) => {
     const owned = { app, owner: owner || ownerIn(recordOf(view.get(), app)) };
     const [range, at] = [parseUsageRange(rangeName), Date.now()];
-    if (rangeName === 'hour') apps.markActive(app);
     const past = apps.of(owned, range, at).map((use) => (rangeName ? use : { ...use, cpuHundredths: [] }));
     return { ...timeAxisOf(rangeName, at), sites: traffic.of(owned, range, at), past };
   };
@@ -62,6 +72,7 @@ export async function openUsageHistory(
     );
 
   return {
+    figures,
     handlers: {
       Cluster: {
         Traffic: trafficHandler(cluster),
@@ -70,13 +81,13 @@ export async function openUsageHistory(
       },
       Peer: {
         Traffic: nodeTrafficHandler({ node, engine: docker, history, held }),
-        Usage: nodeUsageHandler(traffic.sites),
+        Usage: nodeUsageHandler(traffic.sites, figures),
       },
     },
     tasks: {
       'load history': sampler('record the load of nodes', loads.sample),
       'traffic history': sampler('count the requests to sites', traffic.readLog),
-      'app usage history': sampler('measure the resource usage of apps', apps.sample),
+      'app usage history': sampler('record the resource usage of apps', apps.sample),
       'usage history file': file.run,
     },
     close: file.save,

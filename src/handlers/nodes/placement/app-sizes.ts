@@ -13,13 +13,17 @@ const MIN_INTERVAL_MS = 60_000;
 const MAX_INTERVAL_MS = 60 * 60_000;
 /** A measurement is repeated after this multiple of its duration, which limits the load of `du`. */
 const PAUSE_FACTOR = 200;
+/** The same for data that is watched. */
+const URGENT = { minIntervalMs: 9_000, pauseFactor: 20 };
 
 interface AppSizeDeps extends FactPublisher, Pick<ClusterContext, 'node' | 'logger'> {
   view: () => ClusterView | undefined;
   containers: () => readonly Container[];
   engine: Pick<Engine, 'usage'>;
   /** Returns the total size of the volumes in bytes. */
-  dataSize: (volumes: readonly string[], signal: AbortSignal) => Promise<number>;
+  dataSize: (volumes: readonly string[], signal: AbortSignal, isUrgent: boolean) => Promise<number>;
+  /** Whether the app has a disk limit, or the store is nearly full. */
+  isDataWatched?: (app: string) => boolean;
 }
 
 /** The last measurement of an app, made for generation `index` of its record. */
@@ -29,17 +33,18 @@ interface Measurement {
   dueAt: number;
   /** The earliest time at which a change of the record causes a new measurement. */
   dueAfterChangeAt: number;
+  dueIfUrgentAt: number;
 }
 
-/** Rounds up by at most a sixteenth or to a MiB, so that small changes cause no gossip. */
-function roundUp(bytes: number): number {
-  const step = 2 ** Math.max(20, Math.floor(Math.log2(Math.max(1, bytes))) - 4);
+/** Rounds up to the bits or to a MiB, so that small changes cause no gossip. */
+function roundUp(bytes: number, significantBits: number): number {
+  const step = 2 ** Math.max(20, Math.floor(Math.log2(Math.max(1, bytes))) - significantBits);
   return Math.ceil(bytes / step) * step;
 }
 
 /** Returns a function that measures this master's apps if they are due, and publishes their sizes. */
 export function createAppSizeMeter(
-  { node, view, containers, engine, dataSize, publish, logger }: AppSizeDeps,
+  { node, view, containers, engine, dataSize, isDataWatched, publish, logger }: AppSizeDeps,
   now: () => number = () => performance.now(),
 ): (signal: AbortSignal) => Promise<void> {
   const memory = new Map<string, Measurement>();
@@ -67,19 +72,30 @@ export function createAppSizeMeter(
     results: Map<string, Measurement>,
     { name: app, index }: RecordedApp,
     measure: () => Promise<number>,
-    { signal, isCostly = false }: { signal: AbortSignal; isCostly?: boolean },
+    { signal, isCostly, isUrgent }: { signal: AbortSignal; isCostly?: boolean; isUrgent?: boolean },
   ): Promise<void> {
     const last = results.get(app);
     const startedAt = now();
-    if (last && startedAt < (last.index === index ? last.dueAt : last.dueAfterChangeAt)) return;
-    const bytes = await measure().then(roundUp, (thrown) => {
-      signal.throwIfAborted();
-      logger.warn({ app }, `Cannot measure the size of the app: ${asCoveyError(thrown).message}`);
-      return last?.bytes;
-    });
+    const dueAt = last?.index === index ? last.dueAt : (last?.dueAfterChangeAt ?? 0);
+    if (last && startedAt < (isUrgent ? Math.min(dueAt, last.dueIfUrgentAt) : dueAt)) return;
+    const bytes = await measure().then(
+      (exact) => roundUp(exact, isCostly ? 10 : 4),
+      (thrown) => {
+        signal.throwIfAborted();
+        logger.warn({ app }, `Cannot measure the size of the app: ${asCoveyError(thrown).message}`);
+        return last?.bytes;
+      },
+    );
     const pauseMs = Math.min(MAX_INTERVAL_MS, (now() - startedAt) * PAUSE_FACTOR);
     const dueAfterChangeAt = isCostly ? now() + pauseMs : 0;
-    results.set(app, { bytes, index, dueAt: now() + Math.max(MIN_INTERVAL_MS, pauseMs), dueAfterChangeAt });
+    const dueIfUrgentAt = now() + Math.max(URGENT.minIntervalMs, (now() - startedAt) * URGENT.pauseFactor);
+    results.set(app, {
+      bytes,
+      index,
+      dueAt: now() + Math.max(MIN_INTERVAL_MS, pauseMs),
+      dueAfterChangeAt,
+      dueIfUrgentAt,
+    });
   }
 
   return async (signal) => {
@@ -91,7 +107,12 @@ export function createAppSizeMeter(
     for (const app of apps) {
       await refresh(memory, app, () => memoryOf(app, signal), { signal });
       // Running `du` on a large volume after every start, stop or deploy would slow the next operation.
-      await refresh(data, app, () => dataSize(app.record.volumes, signal), { signal, isCostly: true });
+      const isUrgent = isDataWatched?.(app.name) ?? false;
+      await refresh(data, app, () => dataSize(app.record.volumes, signal, isUrgent), {
+        signal,
+        isCostly: true,
+        isUrgent,
+      });
       const memoryBytes = memory.get(app.name)?.bytes;
       const dataBytes = data.get(app.name)?.bytes;
       if (memoryBytes !== undefined && dataBytes !== undefined)

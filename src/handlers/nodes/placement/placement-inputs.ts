@@ -14,21 +14,21 @@ const SIZE_POLL_INTERVAL_MS = 5_000;
 const USES_RETRY_INTERVAL_MS = 60_000;
 
 /** The inputs of placement that the cluster maintains: cordons, and what apps use and share. */
-export function createPlacementInputs({
-  config,
-  cluster,
-  docker,
-  store,
-  gossip,
-  watched,
-}: Core): Required<Pick<Feature, 'handlers' | 'tasks' | 'problems'>> {
+export function createPlacementInputs(
+  { config, cluster, docker, store, gossip, watched }: Core,
+  isDataWatched: (app: string) => boolean,
+): Required<Pick<Feature, 'handlers' | 'tasks' | 'problems'>> {
   const { node, deployRoot, logger } = cluster;
+  const cachedSize = createDataSizeCache(store, diskUsageOf);
   const measure = createAppSizeMeter({
     node,
     view: watched.view.get,
     containers: watched.containers.get,
     engine: docker,
-    dataSize: createDataSizeCache(store, diskUsageOf),
+    // The cache notices a change only after a commit of BTRFS, which may take 30 s.
+    dataSize: (volumes, signal, isUrgent) =>
+      isUrgent ? diskUsageOf(volumes.map(store.volumePath), signal) : cachedSize(volumes, signal),
+    isDataWatched,
     publish: gossip.publish,
     logger,
   });

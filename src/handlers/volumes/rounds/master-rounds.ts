@@ -14,6 +14,7 @@ import { committedMoveTargetOf } from '../sets/pending-reverts.ts';
 import type { ReplicationGate } from '../sets/replication-gate.ts';
 import { askMaster } from './ask-master.ts';
 import type { RoundDemand } from './demand.ts';
+import { withinBudget } from './durable-pace.ts';
 import { createDurableWrites, type DurableWrites } from './durable-writes.ts';
 import { createPromiseStore } from './promise-store.ts';
 import { createWriteRounds } from './write-rounds.ts';
@@ -116,7 +117,7 @@ export function createMasterRounds(deps: MasterRoundDeps): MasterRounds {
   };
 
   return {
-    demands: [durableDemand, writes],
+    demands: [withinBudget(durableDemand), writes],
     changes: due.changes,
     durableWritesOf,
     noteWrite(app) {

@@ -2,7 +2,7 @@
 import { DEFAULT_SET_INTERVAL_MS } from '../../../app/definition/schedules.ts';
 import { DAY_MS } from '../../../lib/durations.ts';
 import type { ReplicationGroup } from '../sets/members.ts';
-import type { RoundDemand } from './demand.ts';
+import type { CompletedRound, RoundDemand } from './demand.ts';
 import { createRoundStatistics, type RoundStatistics } from './round-statistics.ts';
 
 export interface WriteRounds extends RoundDemand {
@@ -31,6 +31,10 @@ interface WriteRoundDeps {
 
 /** The metadata that BTRFS writes for each member of a set, on both nodes together, as `bench:rounds` measures it. */
 export const BYTES_PER_SNAPSHOT = 2_000_000;
+
+/** Returns the bytes that a round has written to the disks. */
+export const roundCostOf = ({ bytes }: CompletedRound, { volumes }: ReplicationGroup): number =>
+  bytes === 0 ? 0 : bytes + volumes.length * BYTES_PER_SNAPSHOT;
 
 /** Writes that are closer than this belong to one burst. */
 const PAUSE_MS = 1_000;
@@ -100,7 +104,7 @@ export function createWriteRounds(deps: WriteRoundDeps): WriteRounds {
           state.waiting = waiting ?? state.waiting;
           return;
         }
-        const cost = round.bytes === 0 ? 0 : round.bytes + group.volumes.length * BYTES_PER_SNAPSHOT;
+        const cost = roundCostOf(round, group);
         state.lastRound = { startedAt, cost };
         state.statistics.recordBytes(cost);
         const isEarly = waiting !== undefined && followsWrites(group);

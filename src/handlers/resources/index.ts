@@ -1,0 +1,2 @@
+export type { ResourcesFeature } from './feature.ts';
+export type { AppUsage } from './meter.ts';
