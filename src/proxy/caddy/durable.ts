@@ -52,9 +52,9 @@ const isAppProxy = (handler: unknown): handler is JsonObject =>
  * connection to the app while it waits, so Caddy buffers nothing, and a stream flows afterwards.
  */
 function gatedProxy(proxy: JsonObject, durable: DurableGate): JsonObject {
-  // A client error confirms no write, and anyone can cause one.
+  // A client error confirms no write, and anyone can cause one. A site's own handler may turn it into a success.
   const isClientError = { vars_regexp: { '{http.reverse_proxy.status_code}': { pattern: '^4' } } };
-  const confirm = { match: [{ not: [isClientError] }], handle: [askPeer('confirm', durable)] };
+  const confirm = { handle: [askPeer('confirm', durable)] };
   const copy = (status: unknown) => ({ handle: [{ handler: 'copy_response', status_code: status }] });
   const own = objectsIn(proxy.handle_response).map(({ status_code: status, routes, ...others }) => ({
     ...others,
@@ -65,7 +65,10 @@ function gatedProxy(proxy: JsonObject, durable: DurableGate): JsonObject {
     ...proxy,
     // Idle connections of a second proxy would delay a graceful stop.
     ...(transport.protocol === 'http' && { transport: { ...transport, keep_alive: { enabled: false } } }),
-    handle_response: [...own, { routes: [confirm, copy(undefined)] }],
+    handle_response: [
+      ...own,
+      { routes: [{ ...confirm, match: [{ not: [isClientError] }] }, copy(undefined)] },
+    ],
   };
   const handle = [...(durable.strict ? [askPeer('admit', durable)] : []), gated];
   return { handler: 'subroute', routes: [{ match: matchWrites(durable), handle }] };

@@ -177,6 +177,10 @@ describe('the response to a durable write', () => {
     expect((await send(method, url)).status).toBe(200);
   });
 
+  it('is not held if it is a client error', async () => {
+    expect((await send('POST', 'shop.test/?status=404')).status).toBe(404);
+  });
+
   it('is streamed after the confirmation', async () => {
     const opening = open('POST', 'stream.test/');
     (await nextQuestion()).answer(true);
