@@ -71,7 +71,7 @@ export function changeVariables(
   const filled = new Set([...byFileAndName.values()].flatMap(({ name, value }) => (value ? [name] : [])));
   for (const name of generate) if (!filled.has(name)) add(toVariable({ name, value: randomValue() }, ''));
   const changed = [...byFileAndName].sort(([one], [other]) => (one < other ? -1 : 1)).map(([, each]) => each);
-  assertWithinLimits(changed);
+  assertVariablesWithinLimits(changed);
   return changed;
 }
 
@@ -154,7 +154,8 @@ function assertEnvFilePath(path: string): void {
   });
 }
 
-function assertWithinLimits(variables: readonly AppVariable[]): void {
+/** @throws CoveyError `invalid` */
+export function assertVariablesWithinLimits(variables: readonly AppVariable[]): void {
   const bytesOf = (value: unknown) => Buffer.byteLength(JSON.stringify(value));
   const refuse = (message: string) =>
     new CoveyError('invalid', message, {

@@ -6,6 +6,7 @@ import { engineRequirements } from '../../app/definition/compose-keys.ts';
 import { caddyfilesInV2, type ReleaseValidation, validateRelease } from '../../app/definition/describe.ts';
 import { mountedPaths, unprotectedPathsOf } from '../../app/outside-resources.ts';
 import { type AppSummary, type SummaryPath, summaryOf } from '../../app/settings/summary.ts';
+import { assertVariablesWithinLimits } from '../../app/settings/variables.ts';
 import { quotaExceededError, resourceTotalsOf } from '../../app/tenant/resources.ts';
 import { submoduleViolations, validateTenantRelease } from '../../app/tenant/validate.ts';
 import { formatPolicyViolation } from '../../app/tenant/violation.ts';
@@ -100,6 +101,7 @@ export async function checkProject(
           name ?? project,
         );
   const { release } = examined;
+  await collectProblem(problems, async () => assertVariablesWithinLimits(local?.variables ?? []));
   const summary = local && summaryOf(config);
   const allWarnings = [...warnings, ...missing, ...examined.warnings, ...(summary?.warnings ?? [])];
   const result: ProjectCheckResult = {

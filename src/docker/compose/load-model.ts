@@ -1,10 +1,14 @@
+import { readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { ProjectModel } from '../../app/compose/model.ts';
 import type { CommandResult } from '../../lib/command.ts';
 import { asCoveyError, CoveyError, ignoreCode } from '../../lib/errors.ts';
+import { ifExists } from '../../lib/files.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { assertYamlWithinLimits } from '../../lib/yaml-limits.ts';
 import { type ModelSource, missingValueWarnings } from './missing-values.ts';
 import { parseModel } from './model.ts';
-import { findComposeFile } from './release-files.ts';
+import { DEFAULT_COMPOSE_FILES, findComposeFile } from './release-files.ts';
 
 export interface LoadOptions {
   profiles?: readonly string[] | undefined;
@@ -12,14 +16,24 @@ export interface LoadOptions {
   onWarning?: ((warning: Problem) => void) | undefined;
 }
 
+/** The peer would be busy for seconds with a larger file. */
+const MAX_CHECKED_BYTES = 4 * 1024 * 1024;
+
 /** Runs `docker compose config --format json`. Errors: as `Compose`. */
-export const printComposeConfig = (
+export async function printComposeConfig(
   source: ModelSource,
   profiles: readonly string[] = [],
-): Promise<CommandResult> =>
-  source.config(['--format', 'json'], profiles).catch(async (thrown) => {
+): Promise<CommandResult> {
+  // The files of an app with settings were checked when they were scanned.
+  for (const file of source.file === undefined ? DEFAULT_COMPOSE_FILES : []) {
+    const stats = await ifExists(stat(join(source.dir, file)));
+    if (stats?.isFile() && stats.size <= MAX_CHECKED_BYTES)
+      assertYamlWithinLimits(file, await readFile(join(source.dir, file), 'utf8'));
+  }
+  return await source.config(['--format', 'json'], profiles).catch(async (thrown) => {
     throw await loadError(source, thrown);
   });
+}
 
 /** Returns the model with `$` escaped, ready to be passed to compose. Errors: as `Compose`. */
 export async function loadComposeModel(

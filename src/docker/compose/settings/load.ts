@@ -37,6 +37,7 @@ import { collectMountFacts, missingFileProblems } from './source-facts.ts';
 import { findUnusedVariables } from './unused-variables.ts';
 import {
   findExampleEnvFile,
+  isStandInPort,
   type LoadFindings,
   missingVariableAdvice,
   standInValues,
@@ -310,5 +311,9 @@ function withFindings(model: ProjectModel, findings: readonly LoadFindings[]): P
     unusedVariables: escaped('unusedVariables'),
     databaseVariables: escaped('databaseVariables'),
   };
-  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, differences, ...variables } };
+  const ports = summary.ports.filter(
+    ({ published, target }) =>
+      ![published, target].some((port) => isStandInPort(port, variables.missingVariables.length)),
+  );
+  return { ...model, [SUMMARY_KEY]: { ...summary, problems, warnings, differences, ports, ...variables } };
 }

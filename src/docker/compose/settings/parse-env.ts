@@ -44,6 +44,10 @@ export async function parseEnvText(
   known: ReadonlyMap<string, string>,
   call: DockerCall,
 ): Promise<Map<string, string>> {
+  if (/^\uFFFD\uFFFD.?\0/s.test(text))
+    throw new CoveyError('invalid', `The env file ${file} is in UTF-16, which Compose cannot read.`, {
+      hint: 'Save it as UTF-8.',
+    });
   if (!/^\s*[^#\s]/m.test(text)) return new Map();
   const { stdout } = await withScratchDirectory(async (scratch) => {
     await writeFile(join(scratch, 'input'), text);

@@ -8,6 +8,7 @@ import {
 import type { AppSettings } from '../../../app/settings/settings.ts';
 import { parseYamlNodes, type YamlNode, yamlPairsOf } from '../../../app/tenant/yaml-nodes.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { assertYamlWithinLimits } from '../../../lib/yaml-limits.ts';
 import { escapesDirectory } from '../checkout.ts';
 import { printComposeConfig } from '../load-model.ts';
 import { parseConfigOutput } from '../model.ts';
@@ -260,6 +261,7 @@ async function readDocuments(
       hint: 'Correct the path. For a git repository, commit the file.',
     });
   texts.set(file, text);
+  assertYamlWithinLimits(file, text);
   try {
     return parseYamlNodes(text);
   } catch (thrown) {

@@ -23,9 +23,14 @@ export interface LoadFindings {
   differences?: SummaryDifference[];
 }
 
+const LAST_PORT = 65_535;
+
+/** Whether a port may be the stand-in for one of the missing variables. */
+export const isStandInPort = (port: string, missing: number): boolean => Number(port) > LAST_PORT - missing;
+
 /** Values with which compose loads a setting that must not be empty, by the keys that lead to it. */
 const STAND_INS: readonly (readonly [keys: RegExp, value: (name: string, index: number) => string])[] = [
-  [/ (ports|expose)( target| published)?$/, (_, index) => `${65_535 - index}`],
+  [/ (ports|expose)( target| published)?$/, (_, index) => `${LAST_PORT - index}`],
   [/ (\w*mem\w*|shm_size|size)$/, () => '1g'],
   [/ (interval|timeout|\w+_period|start_interval|delay|window)$/, () => '1s'],
   [/ (cpus|cpu_\w+|pids\w*|replicas|scale|retries|count|soft|hard|ulimits \w+)$/, () => '1'],
