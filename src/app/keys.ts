@@ -84,6 +84,9 @@ export const REHEARSAL_PREFIX = 'covey/rehearsals/';
 /** The cordoned nodes, by node name. See `Cordon`. */
 export const CORDON_PREFIX = 'covey/cordons/';
 
+/** The nodes that running first deploys have chosen. */
+export const PLACEMENTS_KEY = 'covey/placements';
+
 /** The request hold during an app's cutover, by app name. */
 export const HOLD_PREFIX = 'covey/hold/';
 

@@ -18,6 +18,8 @@ export interface NodeCandidate {
   freeDiskBytes: number;
   /** For each master, the total memory of the apps that would fail over from it to this node. */
   standbyMemoryBytes?: ReadonlyMap<string, number>;
+  /** For each master, the number of those apps. */
+  standbyApps?: ReadonlyMap<string, number>;
   /** The number of apps that the node runs, and that it stores replicas of. */
   masters: number;
   slaves: number;
@@ -57,8 +59,11 @@ export function candidatesOf(
     .map((node) => {
       const { name = '', load, masters = 0, slaves = 0 } = node;
       const standbyMemoryBytes = new Map<string, number>();
-      for (const { master, memoryBytes } of appsBySlave.get(name) ?? [])
+      const standbyApps = new Map<string, number>();
+      for (const { master, memoryBytes } of appsBySlave.get(name) ?? []) {
         addTo(standbyMemoryBytes, master, memoryBytes);
+        addTo(standbyApps, master, 1);
+      }
       return {
         name,
         exclusion: exclusionOf(node),
@@ -69,10 +74,22 @@ export function candidatesOf(
         freeMemoryBytes: Number(load?.memoryAvailableBytes ?? 0),
         freeDiskBytes: Number(load?.storeFreeBytes ?? 0) - Number(node.incomingBytes ?? 0),
         standbyMemoryBytes,
+        standbyApps,
         masters,
         slaves,
       };
     });
+}
+
+/** Returns the nodes as if they also had these new apps. */
+export function withNewApps(nodes: readonly NodeCandidate[], apps: readonly AppNodes[]): NodeCandidate[] {
+  return nodes.map((node) => {
+    const replicated = apps.filter(({ slave }) => slave === node.name);
+    const standbyApps = new Map(node.standbyApps);
+    for (const { master } of replicated) addTo(standbyApps, master, 1);
+    const masters = node.masters + apps.filter(({ master }) => master === node.name).length;
+    return { ...node, masters, slaves: node.slaves + replicated.length, standbyApps };
+  });
 }
 
 function exclusionOf({ witness, state, silent, load }: Node): string | undefined {

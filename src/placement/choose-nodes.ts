@@ -59,7 +59,8 @@ export type NodeChoice = { node: string; reason?: undefined } | { node?: undefin
 /**
  * Chooses the node for a new replica. It must have the disk space. Among such nodes, the slave of
  * the app's companions comes first, then one that could start the app, then a healthy one, then one
- * with the memory for a failover, and then one in another zone.
+ * with the memory for a failover, then one in another zone, and then the one that would
+ * start the fewest apps after the loss of this master.
  */
 export function chooseSlave(master: string, nodes: readonly NodeCandidate[], needs: AppNeeds): NodeChoice {
   const pairing = pairingWith(master, nodes);
@@ -76,6 +77,7 @@ export function chooseSlave(master: string, nodes: readonly NodeCandidate[], nee
         Number(node.isUnhealthy),
         Number(isShortOfMemory),
         pairing.rank(node),
+        node.standbyApps?.get(master) ?? 0,
         ...slaveRank(node),
       ];
     },

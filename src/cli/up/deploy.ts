@@ -94,7 +94,8 @@ async function reviewAndDeploy(
     servingLines: (app, plan) => loadUrlLines(session, app, { plan, isFirst: stored === undefined }),
   };
   // The peer chooses the nodes of a new app for each request, but the user has confirmed these.
-  const pinned = planned && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
+  // Without a question, it chooses again, so that concurrent deploys spread out.
+  const pinned = planned && !yes && stored === undefined && !request.adopt ? nodesOfPlan(planned.plan) : {};
   const { plan, outcome } = await runWithConsent(
     session,
     (fields) => runOperationOnPeer(session, clusterMethods.Up, { ...request, ...pinned, ...fields }, display),

@@ -31,6 +31,7 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
 import type { Git } from '../../git/git.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { type AppNodes, withNewApps } from '../../placement/candidates.ts';
 import { chooseNodes } from '../../placement/choose-nodes.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import { changeReplica, type DeployDeps, deployOrRehearse, type ReleaseSpec } from '../apps/index.ts';
@@ -50,6 +51,7 @@ import {
   requestedStop,
 } from './requested-settings.ts';
 import { assertVariableServicesExist, ineffectiveVariableWarnings } from './requested-variables.ts';
+import { reserveNodes } from './reserved-nodes.ts';
 
 export interface UpDeps extends DeployDeps, Pick<HostDnsChecks, 'checkNewHosts'> {
   variables: Pick<SecretsFeature['variables'], 'change' | 'isUnchanged'>;
@@ -101,12 +103,16 @@ export function upHandler(deps: UpDeps): StreamHandler<UpRequest, Progress> {
         rehearsal: request.rehearsal,
         rehearsalId: request.rehearsalId,
         resolveSpec: async (locked, operation) => {
-          // Resolve again only if the request has waited for the lock, or if the cluster has changed.
+          // Resolve again only if the request has waited for the lock, if the cluster has changed, or for a new app.
+          const reserves = !locked.existing && !operation.dryRun;
           const isCurrent =
             resolved &&
+            !reserves &&
             !operation.hasWaited &&
             isDeepStrictEqual([locked.records, locked.live], [records, liveMemberNames(resolved.members)]);
-          const current = isCurrent ? resolved : await resolveUp(deps, request, locked.records, operation);
+          const current = isCurrent
+            ? resolved
+            : await resolveUp(deps, request, locked.records, operation, reserves);
           return completeSpec(deps, request, current, {
             operation,
             existing: locked.existing,
@@ -226,12 +232,16 @@ async function withDefaultLimits(
   return text === undefined ? settings : { ...settings, default_limits: parseLimitsSetting(text) };
 }
 
-/** Validates the request against the records and the nodes. It changes nothing. */
+/**
+ * Validates the request against the records and the nodes.
+ * @param reserves makes concurrent deploys count the chosen nodes. Without it, nothing is changed.
+ */
 async function resolveUp(
   deps: UpDeps,
   request: ParsedUp,
   records: AppRecords,
   { tenant, caller, signal }: Pick<AppOperation, 'tenant' | 'caller' | 'signal'>,
+  reserves = false,
 ): Promise<ResolvedUp> {
   const { app } = request;
   assertRecordReadable(records, app);
@@ -256,9 +266,18 @@ async function resolveUp(
   // Adopting changes only how the app is described. A missing slave is added by a later request.
   const current = existing && { ...existing.record, ...(request.adopt && { slave_lost: false }) };
   const nodes = deps.memory.nodes();
-  const candidates = nodeCandidates({ members, nodes, apps: records.readable });
+  const recorded = nodeCandidates({ members, nodes, apps: records.readable });
+  let candidates = recorded;
   const needs = appNeeds(existing && appSizes(nodes).get(app), owner);
   let chosen = chooseNodes(request, current, candidates, needs);
+  if (reserves) {
+    const choose = (reserved: readonly AppNodes[]) => {
+      candidates = withNewApps(recorded, reserved);
+      chosen = chooseNodes(request, current, candidates, needs);
+      return chosen;
+    };
+    await reserveNodes(deps, { app, recorded: records.readable.map(({ name }) => name) }, choose, signal);
+  }
   const { master, slave } = chosen;
 
   const defaultHost =
