@@ -119,6 +119,7 @@ const browserSafe = [
   'app/settings/name',
   'app/settings/service-variables',
   'config/cluster-keys',
+  'lib/blocks',
   'lib/bytes',
   'lib/catalog',
   'lib/durations',

@@ -120,6 +120,10 @@ export const recordSchema = z.looseObject({
     .nullish(),
   /** The ports of other apps that this app may reach. Deploys and rollbacks carry the field over. */
   links: z.array(appLinkSchema).nullish(),
+  /** The settings `block`, `rate-limits` and `concurrency`. */
+  blocks: z.array(text).nullish(),
+  rate_limits: z.record(text, text).nullish(),
+  concurrency: z.int().positive().nullish(),
   /** The settings under the release's `x-covey`, without secret values. See `withDeclared`. */
   declared: z.record(text, z.unknown()).nullish(),
   /** Set if `covey up` created the app or `covey app adopt` converted it. */

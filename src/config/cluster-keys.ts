@@ -10,6 +10,7 @@ export const DEFAULT_CATALOGS: Readonly<Record<string, string>> = {
 export const CLUSTER_SETTING_KEYS: readonly string[] = [
   ...['email', 'ca', 'caRoot', 'nameServers'].map((name) => `acme.${name}`),
   'baseDomain',
+  'block',
   ...Object.keys(DEFAULT_CATALOGS),
   ...['edge.trusted', 'edge.proxyProtocol', 'git.key', 'git.knownHosts', 'limits'],
   ...['issuer', 'client', 'secret', 'sites', 'scopes', 'user', 'domain'].map((name) => `login.${name}`),

@@ -10,6 +10,8 @@ export type LiveSettingGroup = 'acme' | 'edge' | 'login' | 'webhooks';
 export type LiveSettings = { readonly [Group in LiveSettingGroup]: Watched<Config[Group]> } & {
   /** The networks of each `addresses.NAME`, by name. A node cannot override them. */
   readonly addressLists: Watched<ReadonlyMap<string, readonly string[]>>;
+  /** The entries of the setting `block`. */
+  readonly blocks: Watched<readonly string[]>;
 };
 
 export const createLiveSettings = (config: Pick<Config, LiveSettingGroup>): LiveSettings => ({
@@ -18,6 +20,7 @@ export const createLiveSettings = (config: Pick<Config, LiveSettingGroup>): Live
   login: createWatched(config.login),
   webhooks: createWatched(config.webhooks),
   addressLists: createWatched<ReadonlyMap<string, readonly string[]>>(new Map()),
+  blocks: createWatched<readonly string[]>([]),
 });
 
 /** The directory next to those of the apps' secrets. No compose project can have this name. */

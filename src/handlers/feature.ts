@@ -62,7 +62,7 @@ export interface Feature {
   streams?: { protocols: Record<string, RawProtocol>; close(): Promise<void> };
   /** Creates the scheduler's jobs. It is called once the records have been read from Consul. */
   jobs?: () => readonly JobKind[];
-  /** Background tasks, by their name in the log. A task that throws is restarted. */
+  /** Background tasks, by name. One that throws is restarted, and one that keeps failing is a status problem. */
   tasks?: Record<string, (signal: AbortSignal) => Promise<unknown>>;
   /** Checks that only `covey node doctor` runs. */
   checks?: readonly Check[];

@@ -1,3 +1,4 @@
+import { openLoopHealth } from './background-tasks.ts';
 import { type Clock, systemClock } from './clock.ts';
 import { asCoveyError, type CoveyError } from './errors.ts';
 import { createLogFilter } from './log-filter.ts';
@@ -68,6 +69,7 @@ export async function poll(task: () => unknown, options: PollOptions, signal: Ab
   const { intervalMs, retryMs = intervalMs, clock = systemClock, reportRepeats, onError } = options;
   const loopClock: Clock = { ...systemClock, sleep: options.isAligned ? sleepUntilTick : clock.sleep };
   const errors = createLogFilter();
+  using health = openLoopHealth();
   let failures = 0;
   let delayMs = intervalMs;
   async function run(): Promise<undefined> {
@@ -75,9 +77,11 @@ export async function poll(task: () => unknown, options: PollOptions, signal: Ab
       delayMs = (await task()) === false ? retryMs : intervalMs;
       failures = 0;
       errors.clear();
+      health?.succeeded();
     } catch (thrown) {
       if (!onError) throw thrown;
       const error = asCoveyError(thrown);
+      health?.failed(error);
       if (!signal.aborted && (reportRepeats || errors.isNew(error.message))) onError(error);
       delayMs = backoffDelay(++failures, { first: retryMs, longest: intervalMs });
     }

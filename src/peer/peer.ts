@@ -16,6 +16,7 @@ import { followFeature } from '../handlers/follow/feature.ts';
 import { imagesFeature } from '../handlers/images/feature.ts';
 import { ingressFeature } from '../handlers/ingress/feature.ts';
 import { linksFeature } from '../handlers/links/feature.ts';
+import { logsFeature } from '../handlers/logs/feature.ts';
 import { metricsFeature } from '../handlers/metrics/feature.ts';
 import { nodesFeature } from '../handlers/nodes/feature.ts';
 import { operationsFeature } from '../handlers/operations/feature.ts';
@@ -27,6 +28,7 @@ import { secretsFeature } from '../handlers/secrets/feature.ts';
 import { sitesFeature } from '../handlers/sites/feature.ts';
 import { statusFeature } from '../handlers/status/feature.ts';
 import { tenantsFeature } from '../handlers/tenants/feature.ts';
+import { trafficFeature } from '../handlers/traffic/feature.ts';
 import { upFeature } from '../handlers/up/feature.ts';
 import { volumesFeature } from '../handlers/volumes/feature.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -97,6 +99,8 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     tenants,
     containers,
     routesFeature(core, access, secrets, releases),
+    trafficFeature(core),
+    await logsFeature(core),
     links,
     ingress,
     sites,

@@ -4,6 +4,7 @@ import type { FollowFeature } from '../handlers/follow/feature.ts';
 import type { MetricsFeature } from '../handlers/metrics/feature.ts';
 import { isLoopback } from '../handlers/metrics/server.ts';
 import { rejectExcludedNodes } from '../handlers/nodes/recovery/excluded-nodes.ts';
+import { type BackgroundTasks, createBackgroundTasks } from '../lib/background-tasks.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { retry } from '../lib/retry.ts';
@@ -58,7 +59,15 @@ export async function runPeer(
     acceptsWebhooks: follow.acceptsWebhooks,
     watchCall: core.watchCall,
   });
-  core.setAssembled({ features, calls: handlers.Cluster, actions, port: server.port });
+  const registry = createBackgroundTasks(
+    () => gossip.isConsulReachable() && gossip.consulHasLeader() !== false,
+  );
+  core.setAssembled({
+    features: [...features, { periodicChecks: [registry.check] }],
+    calls: handlers.Cluster,
+    actions,
+    port: server.port,
+  });
   logger.info({ port: server.port, version }, 'The peer is listening');
 
   const coreTasks: Feature['tasks'] = {
@@ -72,7 +81,7 @@ export async function runPeer(
   };
   const running = [...features.map(({ tasks = {} }) => tasks), coreTasks]
     .flatMap((tasks) => Object.entries(tasks))
-    .map(([name, task]) => runTask(name, task, logger, signal));
+    .map(([name, task]) => runTask(name, task, { registry, logger }, signal));
   server.setServing(true);
   const metricsServer = await metrics.serve(server);
 
@@ -100,16 +109,19 @@ export async function runPeer(
 async function runTask(
   name: string,
   task: (signal: AbortSignal) => Promise<unknown>,
-  logger: Logger,
+  { registry, logger }: { registry: BackgroundTasks; logger: Logger },
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) return;
-  const shouldRetry = ({ message }: Error): boolean => {
-    logger.warn(`Restarting the background task "${name}" after an error: ${message}`);
+  const shouldRetry = (error: Error): boolean => {
+    registry.restarted(name, error);
+    logger.warn(`Restarting the background task "${name}" after an error: ${error.message}`);
     return true;
   };
   // It only rejects when the peer shuts down.
-  await retry(() => task(signal), { intervalMs: 1_000, shouldRetry }, signal).catch(() => undefined);
+  await retry(() => registry.run(name, () => task(signal)), { intervalMs: 1_000, shouldRetry }, signal).catch(
+    () => undefined,
+  );
 }
 
 /** Calls the closers in order. A failure is logged and does not stop the remaining ones. */

@@ -159,7 +159,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     changedSettings = undefined;
     settings = { ...settings, acme, addressLists: edge.addressLists };
     recreateRenderers(edge);
-    // The trusted proxies are not in the Caddyfile, so the same text must be loaded again.
+    // The trusted proxies and the cluster's blocks are not in the Caddyfile, so the same text must be loaded again.
     loaded = undefined;
   }
 

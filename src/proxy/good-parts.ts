@@ -74,6 +74,7 @@ const storedSchema = z.object({
         )
         .optional(),
       durable: durableSchema.optional(),
+      traffic: z.object({ blocks: z.array(z.string()), limitedPaths: z.array(z.string()) }).optional(),
     }),
   ),
   haproxy: z.array(

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { durableOf } from '../app/durable.ts';
 import { isAddressOnly } from '../app/protection.ts';
 import type { AppRecord } from '../app/record.ts';
+import { trafficRulesOf } from '../app/traffic.ts';
 import { createAppFilter } from '../cluster/app-queries.ts';
 import { type ClusterView, recordOf } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
@@ -9,7 +10,7 @@ import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { coversHost, isPublicRequest } from '../render/protection.ts';
 import { type HaproxyConfigPart, isSwarmPart } from './swarm.ts';
 
-/** Returns the app for Caddy with the protected sites and the durable writes of its record. */
+/** Returns the app for Caddy with the protected sites, the durable writes and the limits of its record. */
 export function withProtectionOf(app: CaddyApp, record: AppRecord): CaddyApp {
   const rules = record.protection ?? [];
   const unlessEmpty = <Item>(items: Item[]) => (items.length > 0 ? items : undefined);
@@ -26,6 +27,7 @@ export function withProtectionOf(app: CaddyApp, record: AppRecord): CaddyApp {
     publicSites: sitesOf(rules.filter((rule) => rule.public)),
     addressRules: unlessEmpty(withAddresses),
     durable: durableOf(record),
+    traffic: trafficRulesOf(record),
   };
   const names = Object.keys(fields) as (keyof typeof fields)[];
   return names.every((name) => isDeepStrictEqual(app[name], fields[name])) ? app : { ...app, ...fields };
@@ -60,7 +62,7 @@ export function withCurrentProtection(
   view: ClusterView,
 ): ReadonlyMap<string, CaddyApp> {
   const wereProtected = [...parts.values()].filter(
-    ({ protectedSites, durable }) => protectedSites ?? durable,
+    ({ protectedSites, durable, traffic }) => protectedSites ?? durable ?? traffic,
   );
   const affected = [...wereProtected, ...protectedAppsIn(view)];
   if (affected.length === 0) return parts;
@@ -81,4 +83,6 @@ export const isPublicInEveryApp = (view: ClusterView | undefined, host: string, 
       isPublicRequest(record.protection ?? [], host, rawPath),
   );
 
-const protectedAppsIn = createAppFilter(({ record }) => record.protection?.length || durableOf(record));
+const protectedAppsIn = createAppFilter(
+  ({ record }) => record.protection?.length || durableOf(record) || trafficRulesOf(record),
+);

@@ -13,6 +13,7 @@ import {
   type CaddySite,
   type Directive,
   directive,
+  type Word,
   word,
 } from './caddyfile/ast.ts';
 import { withoutLoneBraces } from './caddyfile/braces.ts';
@@ -36,6 +37,13 @@ import {
   PROTECTED_SITES_VARIABLE,
   type SiteMarker,
 } from './site-markers.ts';
+import {
+  encodeTrafficGate,
+  resolveBlocks,
+  TRAFFIC_VARIABLE,
+  type TrafficRules,
+  trafficSocket,
+} from './traffic.ts';
 import { isWildcardHost } from './wildcards.ts';
 
 /** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
@@ -78,6 +86,8 @@ export interface CaddyApp {
   readonly addressRules?: readonly SiteAddressRule[] | undefined;
   /** Set if the responses to writing requests wait for the slave. */
   readonly durable?: DurableRule | undefined;
+  /** Set if the app blocks or limits clients. */
+  readonly traffic?: TrafficRules | undefined;
 }
 
 interface SiteAddressRule {
@@ -338,23 +348,33 @@ function renderSite(
   });
 }
 
-/** Returns the variables at which the routes for request holding, protection and durable writes are inserted. */
+/** Without quotes, Caddy would read an ID such as 428821350e96 as a number, and spell it differently. */
+const holdIdWord = (app: string): Word => ({ ...word(holdId(app)), quote: 'double' });
+
+/** Returns the variables at which the routes for request holding, protection, durable writes and limits are inserted. */
 function appMarkers(app: CaddyApp, { http }: CaddyPaths, settings: CaddySettings): Directive[] {
-  const { name, durable } = app;
-  const gate =
-    durable &&
-    encodeDurableGate({ ...durable, socket: durableWritesSocket(http.slice(0, http.lastIndexOf('/'))) });
+  const { name, durable, traffic } = app;
+  const run = http.slice(0, http.lastIndexOf('/'));
+  const gate = durable && encodeDurableGate({ ...durable, socket: durableWritesSocket(run) });
+  const limits =
+    traffic &&
+    encodeTrafficGate({
+      socket: trafficSocket(run),
+      blocked: resolveBlocks(traffic.blocks, settings.addressLists),
+      limitedPaths: traffic.limitedPaths,
+    });
   return [
-    directive(['vars', HOLD_MARKER_VARIABLE, holdId(name)]),
+    directive(['vars', HOLD_MARKER_VARIABLE, holdIdWord(name)]),
     ...protectionMarker(app, settings),
     ...(gate ? [directive(['vars', DURABLE_VARIABLE, gate])] : []),
+    ...(limits ? [directive(['vars', TRAFFIC_VARIABLE, limits])] : []),
   ];
 }
 
 /** Returns the variables that keep the maintenance page of a protected app private. */
 const closedAppMarkers = (app: CaddyApp, settings: CaddySettings): Directive[] =>
   protectionMarker(app, settings).flatMap((marker) => [
-    directive(['vars', CLOSED_APP_VARIABLE, holdId(app.name)]),
+    directive(['vars', CLOSED_APP_VARIABLE, holdIdWord(app.name)]),
     marker,
   ]);
 

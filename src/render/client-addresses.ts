@@ -42,6 +42,10 @@ export function networkFaultOf(text: string): string | undefined {
 export const normalizeAddress = (address: string): string =>
   isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 
+/** Returns what counts as one client: an IPv4 address, or the /64 of an IPv6 address, which one subscriber has. */
+export const clientNetworkOf = (address: string): string =>
+  isIP(address) === 6 && !/[%.]/.test(address) ? bitsOf(address).slice(0, 64) : address;
+
 /** Returns an IP address as a string of 32 or 128 binary digits. */
 function bitsOf(address: string): string {
   const toBits = (groups: readonly string[], radix: number, width: number): string =>

@@ -123,7 +123,7 @@ const CALLS = [
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken', 'OpenSite'],
   ...['Cordon', 'WithdrawTraffic', 'Doctor', 'RemoveNode', 'Usage', 'PreviousLogs', 'Outdated', 'Failover'],
   ...['Settings', 'Secrets', 'SetSecret', 'RemoveSecret', 'SiteCertificates', 'RetryCertificates'],
-  ...['Describe', 'CheckDomain', 'Catalog', 'Template', 'TemplateLogos'],
+  ...['SearchLogs', 'Requests', 'Describe', 'CheckDomain', 'Catalog', 'Template', 'TemplateLogos'],
   ...['BackupStore', 'SetBackupStore', 'BackupCluster', 'Volumes', 'ReleaseChanges', 'DeleteSnapshots'],
   ...['Config', 'SetConfig', 'BaseDomain', 'Dns', 'FloatingIp', 'TestNotification', 'ScheduleFailoverTest'],
 ];
@@ -134,6 +134,7 @@ const DRY_RUN_METHODS = ['Rename', 'ChangeSource', 'RestoreInto', 'Protect'];
 /** A plan fetches the repository, which may be large. The backup store is remote, and may be slow. */
 const SLOW_CALL_MINUTES: Record<string, number> = {
   Plan: 15,
+  Requests: 3,
   Catalog: 5,
   Template: 5,
   SetBackupStore: 5,

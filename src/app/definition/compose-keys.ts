@@ -74,7 +74,13 @@ export function keyProblems(config: ProjectModel): string[] {
       ({ owner, value }) =>
         `${owner}a mount of type ${value} is not supported: use a volume, or \`COPY --from\` in a Dockerfile`,
     );
-  return [...new Set([...unknown, ...refused, ...mounts])];
+  // Compose accepts any text, and Docker rejects it only when it creates the container.
+  const policies = select(config, 'services.*.restart')
+    .filter(
+      ({ value }) => isSet(value) && !/^(no|always|unless-stopped|on-failure(:\d+)?)$/.test(String(value)),
+    )
+    .map((match) => `${nameOf(match)} must be no, always, unless-stopped or on-failure`);
+  return [...new Set([...unknown, ...refused, ...mounts, ...policies])];
 }
 
 /** Returns one warning for each service with keys that `docker compose up` ignores. */

@@ -115,7 +115,10 @@ export function declaredChanges(earlier: AppRecord['declared'], state: AppState)
 
 /** The record fields of `app` settings that code outside the table sets. */
 export type SettingFields = Partial<
-  Pick<AppRecord, 'protection' | 'port_protection' | 'protection_goal' | 'links'>
+  Pick<
+    AppRecord,
+    'protection' | 'port_protection' | 'protection_goal' | 'links' | 'blocks' | 'rate_limits' | 'concurrency'
+  >
 >;
 
 /**

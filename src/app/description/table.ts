@@ -1,5 +1,6 @@
 // The table of all per-app settings. `x-covey`, the flags of `covey up`, the API, `covey app show`, the web UI,
 // the history, cluster files, backups and the reference are made from it.
+
 import type { z } from 'zod';
 import { AUTOMATION_ROWS } from './automation-rows.ts';
 import { FAILOVER_ROWS } from './failover-rows.ts';
@@ -7,6 +8,7 @@ import { LINK_ROW } from './link-row.ts';
 import { PROTECT_ROW } from './protect-row.ts';
 import { OVERRIDE_ROWS, PROJECT_ROWS, SOURCE_ROWS } from './release-rows.ts';
 import type { SettingRow } from './row.ts';
+import { TRAFFIC_ROWS } from './traffic-rows.ts';
 import { VARIABLE_ROWS } from './variable-rows.ts';
 
 /** A change is applied in this order. */
@@ -15,6 +17,7 @@ export const APP_SETTINGS = {
   ...PROJECT_ROWS,
   ...VARIABLE_ROWS,
   protect: PROTECT_ROW,
+  ...TRAFFIC_ROWS,
   links: LINK_ROW,
   ...FAILOVER_ROWS,
   ...AUTOMATION_ROWS,

@@ -4,7 +4,6 @@ import { withServiceLimits } from '../../access/service-limits.ts';
 import { parseSize } from '../../lib/bytes.ts';
 import type { ProjectModel } from '../compose/model.ts';
 import { refineWith } from '../definition/refine.ts';
-import type { AppRecord } from '../record.ts';
 
 /** Docker's minimum. */
 const MIN_MEMORY_BYTES = 6 * 1024 ** 2;
@@ -68,11 +67,4 @@ export function withLimits(
       (name) => `The setting \`limits\` names the service ${name}, which does not exist.`,
     ),
   };
-}
-
-/** Returns the limit for an app's replicated volumes, in bytes. */
-export function diskLimitOf({ settings, declared }: AppRecord): number | undefined {
-  const own = limitsSchema.safeParse(settings?.overrides?.limits ?? declared?.limits).data;
-  const disk = settings && (own?.disk ?? settings.default_limits?.disk);
-  return disk ? parseSize(disk) : undefined;
 }

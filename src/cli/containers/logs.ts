@@ -1,4 +1,4 @@
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../generated/covey/v1/LogsRequest.ts';
@@ -12,6 +12,7 @@ import { appsInHistory, findDeployedApp, resolveAppName } from '../names/resolve
 import { formatUtcTime, print, printAdvice, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { logEventJson, logWriter } from './log-output.ts';
+import { parseLineCount, searchLogs } from './log-search.ts';
 
 const help = `
 Each line starts with the name of its service. To preserve their order, lines
@@ -20,6 +21,9 @@ standard output. With \`--json\`, each line names its stream.
 
 In a directory that \`covey up\` deployed, a service may come first, unless its
 name refers to an app.
+
+With \`--since\`, \`--until\` or \`--grep\`, covey searches the last 14 days on all
+nodes, including the containers that deploys and moves have removed.
 
 On a terminal, covey removes control sequences. In a pipe, lines are unchanged.
 
@@ -30,6 +34,7 @@ were removed, and of the last failed one. \`--failed\`, \`--last-good\` and
 
 Examples:
   covey logs shop web --since 10m
+  covey logs shop --since 2d --until 1d --grep 'error|fatal'
   covey logs shop --follow --tail 0
   covey logs shop --previous
   covey logs shop --failed --tail 1000`;
@@ -48,12 +53,16 @@ export function logsCommand(): Command {
     .addOption(
       new Option(
         '-n, --tail <lines>',
-        "show this many of each container's last lines, at most 10000 (default: 100, or 10000 with `--since`)",
+        "show this many of each container's last lines, at most 10000 (default: 100, or 10000 in a search)",
       ).argParser(parseLineCount),
     )
     .option(
       '--since <time>',
       'show only lines since this time or age, such as 2026-03-01T10:00:00Z, 10m, 2h or 1d',
+    )
+    .addOption(searchOption('--until <time>', 'show only lines until this time or age'))
+    .addOption(
+      searchOption('--grep <pattern>', 'select lines with an extended regular expression, ignoring case'),
     )
     .option('-f, --follow', 'stream new lines until you press Ctrl-C')
     .option('-t, --timestamps', 'print the time before each line')
@@ -82,7 +91,7 @@ export function logsCommand(): Command {
     });
 }
 
-type LogFlags = LogsRequest & PreviousLogOptions;
+type LogFlags = LogsRequest & PreviousLogOptions & { until?: string; grep?: string };
 
 async function showLogs(
   typed: string,
@@ -99,8 +108,12 @@ async function showLogs(
     return showPreviousLogs(typed, { ...options, isShown }, session);
   const { connection, signal, json } = session;
   const app = await resolveAppName(typed, session, { prefix: 'any' });
-  if (services.length > 1) assertServicesExist(await findDeployedApp(app, session), services);
+  const { since, until = '', grep: pattern = '' } = flags;
+  const isSearch = !follow && Boolean(since || until || pattern);
+  if (services.length > (isSearch ? 0 : 1))
+    assertServicesExist(await findDeployedApp(app, session), services);
   const show = json ? showJson : logWriter(process.stdout, timestamps);
+  if (isSearch) return searchLogs(session, { ...flags, app, services, until, pattern }, show);
   const limits = { signal, ...(follow && { idle: 'never' as const }) };
   try {
     for await (const event of connection.stream(clusterMethods.Logs, { ...options, app }, limits))
@@ -118,13 +131,11 @@ function assertServicesExist({ name, services }: App, requested: readonly string
   throw serviceNotFoundError(name, unknown, services);
 }
 
+const searchOption = (flags: string, description: string): Option =>
+  new Option(flags, description).conflicts(['follow', 'previous', 'failed', 'lastGood', 'release']);
+
 const savedLogOption = (flags: string, description: string): Option =>
   new Option(flags, description).conflicts('follow');
-
-function parseLineCount(text: string): number {
-  if (/^\d{1,6}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('Expected a number of lines.');
-}
 
 const showJson = (event: LogsEvent): void => printJson(logEventJson(event));
 

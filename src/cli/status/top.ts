@@ -38,7 +38,7 @@ export function topCommand(): Command {
     });
 }
 
-export function topText({ resources, problems }: UsageReply, sort: ColumnName): string {
+function topText({ resources, problems }: UsageReply, sort: ColumnName): string {
   const { field: sortField } = COLUMNS[sort];
   const rows = resources
     .toSorted((a, b) => b[sortField] - a[sortField])

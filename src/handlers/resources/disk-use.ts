@@ -1,5 +1,7 @@
 // Finds the app that fills the volume store, and the apps that exceed their disk limit.
-import { formatSize } from '../../lib/bytes.ts';
+import type { AppRecord } from '../../app/record.ts';
+import { limitsSchema } from '../../app/settings/limits.ts';
+import { formatSize, parseSize } from '../../lib/bytes.ts';
 import type { AppFinding } from '../../lib/check.ts';
 import { HOUR_MS, MINUTE_MS } from '../../lib/durations.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
@@ -31,6 +33,13 @@ const MAX_FORECAST_FREE_SHARE = 0.1;
 
 /** If no app has grown, the largest is named, provided that it has this share of the store. */
 const MIN_SIZE_SHARE = 0.1;
+
+/** Returns the limit for an app's replicated volumes, in bytes. */
+export function diskLimitOf({ settings, declared }: AppRecord): number | undefined {
+  const own = limitsSchema.safeParse(settings?.overrides?.limits ?? declared?.limits).data;
+  const disk = settings && (own?.disk ?? settings.default_limits?.disk);
+  return disk ? parseSize(disk) : undefined;
+}
 
 export function createDiskUse(now: () => number = () => performance.now()): DiskUse {
   let spaces: (StoreSpace & { at: number })[] = [];
@@ -99,7 +108,7 @@ function fillerFinding({ app, bytes, growth }: AppData & { growth: number }): Ap
     state: 'error',
     reason: 'store-filled',
     found: `the volume store is nearly full, and ${app} ${size}`,
-    hint: `Run \`covey stop ${shellQuote(app)}\` if it must not grow, and delete files with \`covey run\`. See docs/guides/disk-space.md.`,
+    hint: `Run \`covey stop ${shellQuote(app)}\` if it must not grow, and delete some of its files. See docs/guides/disk-space.md.`,
   };
 }
 

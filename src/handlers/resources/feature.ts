@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../app/identity.ts';
-import { diskLimitOf } from '../../app/settings/limits.ts';
 import { recordOf } from '../../cluster/view.ts';
 import { type AppFinding, combineAppFindings, defineChecks } from '../../lib/check.ts';
 import { poll } from '../../lib/retry.ts';
@@ -8,7 +7,7 @@ import { createWatched, type Watched } from '../../lib/watched.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { readStoreSpace } from '../../volumes/free-space.ts';
 import type { Core, Feature } from '../feature.ts';
-import { type AppData, createDiskUse, type DiskUse } from './disk-use.ts';
+import { type AppData, createDiskUse, type DiskUse, diskLimitOf } from './disk-use.ts';
 import { createIncidents } from './incidents.ts';
 import { type AppUsage, appContainersOf, createResourceMeter, NO_SAMPLE, usageByApp } from './meter.ts';
 

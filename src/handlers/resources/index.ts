@@ -1,2 +1,1 @@
 export type { ResourcesFeature } from './feature.ts';
-export type { AppUsage } from './meter.ts';

@@ -10,7 +10,7 @@ export interface AppContainer extends Pick<Container, 'id' | 'service' | 'state'
   app: string;
 }
 
-export interface MeasuredContainer extends AppContainer, CgroupUsage {
+interface MeasuredContainer extends AppContainer, CgroupUsage {
   /** In percent of one core. Undefined in the first sample of a container. */
   cpuPercent: number | undefined;
   newOomKills: number;

@@ -53,6 +53,7 @@ import { createProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
 import { linkIdInServerName } from '../../render/haproxy/links.ts';
 import { localNetworksMapPath } from '../../render/haproxy/published-ports.ts';
+import { resolveBlocks } from '../../render/traffic.ts';
 import type { TlsKeys } from '../../rpc/tls.ts';
 import { openBridgeSubnets } from './bridge-subnets.ts';
 import { createClientAddresses } from './client-addresses/client-addresses.ts';
@@ -70,7 +71,7 @@ const HOLD_SERVER_ADDRESS = { host: '127.0.0.1', port: 7755 };
 
 export async function startProxies(deps: {
   config: Config;
-  settings: Pick<LiveSettings, 'acme' | 'edge' | 'addressLists'>;
+  settings: Pick<LiveSettings, 'acme' | 'edge' | 'addressLists' | 'blocks'>;
   engine: Engine;
   /** Direct access to Consul's keys. */
   kv: Kv;
@@ -119,6 +120,7 @@ export async function startProxies(deps: {
     paths: { ...paths.caddy, links: { http: paths.haproxy.caddyHttp, https: paths.haproxy.caddyHttps } },
     exec: execIn(config.caddyContainer),
     trusted: () => settings.edge.get().trusted,
+    blocked: () => resolveBlocks(settings.blocks.get(), settings.addressLists.get()),
     findNodeAddress: async () => {
       nodeAddress ??= await engine.gateway(CLUSTER_NETWORK, { signal });
       if (!nodeAddress)

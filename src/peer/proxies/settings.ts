@@ -25,7 +25,7 @@ export function caddySettingsOf(config: Config): CaddySettings {
 
 /** Passes the cluster's settings to the applier, and calls `reapply` after each change. */
 export function followLiveSettings(
-  { acme, edge, addressLists }: Pick<LiveSettings, 'acme' | 'edge' | 'addressLists'>,
+  { acme, edge, addressLists, blocks }: Pick<LiveSettings, 'acme' | 'edge' | 'addressLists' | 'blocks'>,
   applier: Pick<Applier, 'reconfigure'>,
   reapply: () => void,
 ): void {
@@ -37,6 +37,7 @@ export function followLiveSettings(
   acme.subscribe(update);
   edge.subscribe(update);
   addressLists.subscribe(update);
+  blocks.subscribe(update);
 }
 
 /** This file exists if the kernel supports IPv6, whatever addresses the host has. */

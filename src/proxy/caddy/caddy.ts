@@ -3,6 +3,7 @@ import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { timeoutSignal } from '../../lib/timeout.ts';
 import { defaultCaddyPaths } from '../../render/caddy.ts';
 import { restoreBraces } from '../../render/caddyfile/braces.ts';
+import type { BlockedNetworks } from '../../render/traffic.ts';
 import { awaitBoth } from '../await-both.ts';
 import type { OrderGate } from '../certificates/order-gate.ts';
 import type { WildcardCertificateLoader } from '../certificates/wildcards.ts';
@@ -109,6 +110,8 @@ export interface CaddyDeps {
   pace?: ReloadThrottle;
   /** Returns the addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
   trusted?: () => readonly string[];
+  /** Returns the clients that the cluster blocks. Default: none. */
+  blocked?: () => readonly BlockedNetworks[];
   /** Returns the node's IPv4 address on Caddy's network. Default: none. */
   findNodeAddress?: () => Promise<string | undefined>;
   /** Default: no wildcard certificates. */
@@ -129,6 +132,7 @@ export function createCaddy({
   exec,
   pace = createReloadThrottle(),
   trusted = () => [],
+  blocked = () => [],
   findNodeAddress = async () => undefined,
   loadWildcardCertificates = async () => [],
   orders,
@@ -233,6 +237,7 @@ export function createCaddy({
       asides,
       hasIdleLimits,
       trusted: trustedProxies,
+      blocked: blocked(),
     });
     const addresses = caddyListenAddresses(config);
     const offloadCertificates = trustedProxies.length > 0 ? [await loadOffloadCertificate()] : [];

@@ -5,6 +5,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { isJsonObject } from '../../lib/json.ts';
 import { memoizeByObject } from '../../lib/memoize.ts';
 import { RELAY_VARIABLE } from '../../render/caddy.ts';
+import type { BlockedNetworks } from '../../render/traffic.ts';
 import type { CaddyAdminResponse } from './admin.ts';
 import { type CaddyConfig, caddyConfigSchema } from './config-schema.ts';
 import { entryRoute } from './entry-route.ts';
@@ -12,7 +13,9 @@ import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, repeatRoute } fr
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
+import { withRequestLog } from './request-log.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
+import { blockRoutes } from './traffic.ts';
 import { trustSettings } from './trusted-proxies.ts';
 import { withUnreachablePage } from './unreachable.ts';
 import { DEFAULT_UPSTREAM_POOL, SINGLE_UPSTREAM_DIAL_TIMEOUT } from './upstream-defaults.ts';
@@ -193,6 +196,8 @@ export interface CaddyLoadOptions {
   hasIdleLimits?: boolean;
   /** The addresses and networks that are trusted to report the client's address. */
   trusted?: readonly string[];
+  /** The clients that no site serves. */
+  blocked?: readonly BlockedNetworks[];
 }
 
 /**
@@ -220,7 +225,15 @@ const noIdleLimits = { read_idle_timeout: -1, write_idle_timeout: -1 };
  */
 export function prepareCaddyConfig(
   original: CaddyConfig,
-  { slot, delay, https, asides: holdPaths, hasIdleLimits = false, trusted = [] }: CaddyLoadOptions,
+  {
+    slot,
+    delay,
+    https,
+    asides: holdPaths,
+    hasIdleLimits = false,
+    trusted = [],
+    blocked = [],
+  }: CaddyLoadOptions,
 ): CaddyConfig {
   const isTlsServer = ({ listen }: { listen: readonly string[] }) =>
     listen.some((address) => address.includes(basename(https)));
@@ -253,6 +266,7 @@ export function prepareCaddyConfig(
     const limits = hasIdleLimits ? noIdleLimits : {};
     const all = [
       entryRoute,
+      ...blockRoutes(blocked),
       ...trust.routes,
       ...(server.routes.some((each) => traitsOf(each).compresses) ? [stripEtagEncoding] : []),
       ...routing.routes,
@@ -275,7 +289,7 @@ export function prepareCaddyConfig(
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
   const logged = withWriteLog({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
-  return withPermissionServer(logged, holdPaths.run);
+  return withPermissionServer(withRequestLog(logged, holdPaths.run), holdPaths.run);
 }
 
 /**

@@ -23,6 +23,7 @@ import {
   isProtectedSitesHandler,
   protectionMarkerRoutes,
 } from './protection.ts';
+import { isTrafficHandler, trafficRoutes } from './traffic.ts';
 import { isAccessLoggersHandler, withUnhiddenWrites, withWriteLogging } from './write-log.ts';
 
 /** The directories that the routes for request holding use. */
@@ -145,7 +146,7 @@ export function namedRelayRoute(
 
 /**
  * Moves the app's marker handler, which can be anywhere in the site, to the front, followed by the
- * diversion. Only the marker of protected requests precedes it.
+ * diversion. Only the limits and the marker of protected requests precede it.
  */
 function withDiversionFirst(site: JsonObject): JsonObject {
   const inner = objectsIn(site.routes);
@@ -161,7 +162,13 @@ function withDiversionFirst(site: JsonObject): JsonObject {
     const check = { handle: [{ handler: 'vars', [HOLD_MARKER_VARIABLE]: app }, CHECK_ACCESS] };
     return { ...site, routes: [...protectionMarkerRoutes(handlers), check, ...inner] };
   }
-  const moved = [isAppMarkerHandler, isProtectedSitesHandler, isAccessLoggersHandler, isDurableHandler];
+  const moved = [
+    isAppMarkerHandler,
+    isProtectedSitesHandler,
+    isAccessLoggersHandler,
+    isDurableHandler,
+    isTrafficHandler,
+  ];
   const others = inner.map((route) => ({
     ...route,
     handle: objectsIn(route.handle).filter((one) => !moved.some((isMoved) => isMoved(one))),
@@ -171,7 +178,8 @@ function withDiversionFirst(site: JsonObject): JsonObject {
   };
   const own = others.filter(({ handle }) => handle.length > 0);
   const logged = handlers.some(isAccessLoggersHandler) ? withUnhiddenWrites(own, mark) : own;
-  return { ...site, routes: [...protectionMarkerRoutes(handlers), first, ...logged] };
+  const limits = trafficRoutes(handlers, mark[HOLD_MARKER_VARIABLE]);
+  return { ...site, routes: [...limits, ...protectionMarkerRoutes(handlers), first, ...logged] };
 }
 
 /** Whether the handler sets the variable that identifies a site's app. */

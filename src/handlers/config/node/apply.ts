@@ -10,6 +10,7 @@ import {
 } from '../../../config/live-settings.ts';
 import type { NodeConfig } from '../../../config/load.ts';
 import type { Config } from '../../../config/schema.ts';
+import { blockLinesOf } from '../../../lib/blocks.ts';
 import { asCoveyError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
@@ -105,6 +106,10 @@ function createGroupAppliers(
         [...values].map(([key, text]) => [splitSettingKey(key).name, parseAddressList(key, text)]),
       );
       if (!isDeepStrictEqual(live.addressLists.get(), lists)) live.addressLists.set(lists);
+    },
+    block: async (values) => {
+      const blocks = blockLinesOf(values.get('block') ?? '');
+      if (!isDeepStrictEqual(live.blocks.get(), blocks)) live.blocks.set(blocks);
     },
     edge: (values) => merge('edge', values),
     login: (values) => merge('login', values),

@@ -2,7 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseAddressList } from '../../../app/client-addresses.ts';
 import { parseDomain } from '../../../app/settings/domain.ts';
+import { parseBlock } from '../../../app/traffic.ts';
 import { splitSettingKey } from '../../../config/cluster-keys.ts';
+import { blockLinesOf } from '../../../lib/blocks.ts';
 import { formatSize } from '../../../lib/bytes.ts';
 import { runCommand } from '../../../lib/command.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -48,6 +50,7 @@ export async function validateSetting(
     throw invalidSettingError(key, `text of at most ${formatSize(MAX_VALUE_BYTES)} that is not empty`);
   const { group } = splitSettingKey(key);
   if (key === 'baseDomain') return { text: parseBaseDomain(text) };
+  if (key === 'block') return { text: blockLinesOf(text).map(parseBlock).join('\n') };
   if (key === 'git.key') return { text, summary: await derivePublicSshKey(text, signal) };
   if (CA_SETTING_KEYS.includes(key)) return { text: parseCaCertificates(key, text).trim() };
   if (group === 'webhooks') {

@@ -41,7 +41,7 @@ export function heavyReplicationNotices(
       node: record.master,
       message: `The replication of ${app} writes about ${formatSize(bytes)} per day to the disks.`,
       fix: durableOf(record)
-        ? `Find the writing clients with \`covey requests ${shellQuote(app)} --top\`. Exempt paths with \`covey failover durable ${shellQuote(app)} on --except PATH\`.`
+        ? `Find the writing clients with \`covey app requests ${shellQuote(app)} --top\`. Exempt paths with \`covey failover durable ${shellQuote(app)} on --except PATH\`.`
         : `If the changing files are disposable, such as a cache, exclude them with \`covey app set ${shellQuote(app)} 'cache=[PATH]'\`.`,
     });
   });
