@@ -9,6 +9,7 @@ import { FRENCH_ENTRANCES } from './french/entrances.ts';
 import { FRENCH_NODES } from './french/nodes.ts';
 import { FRENCH_OVERVIEW } from './french/overview.ts';
 import { FRENCH_TERMS } from './french/terms.ts';
+import { FRENCH_TRAFFIC } from './french/traffic.ts';
 
 /**
  * French translations, keyed by the English text. `{}` is a placeholder for the next value, `{1}`
@@ -17,6 +18,7 @@ import { FRENCH_TERMS } from './french/terms.ts';
 export const FRENCH: Readonly<Record<string, string>> = {
   ...FRENCH_ADMINISTRATION,
   ...FRENCH_APP,
+  ...FRENCH_TRAFFIC,
   ...FRENCH_APP_SETTINGS,
   ...FRENCH_CATALOG,
   ...FRENCH_COMMON,

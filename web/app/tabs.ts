@@ -1,5 +1,6 @@
 import {
   Archive,
+  ArrowLeftRight,
   Braces,
   Database,
   Gauge,
@@ -18,6 +19,7 @@ import { DeploymentsTab } from '../deployments/tab.tsx';
 import { DomainsTab } from '../domains/tab.tsx';
 import { t } from '../i18n.ts';
 import { LogsTab } from '../logs/tab.tsx';
+import { RequestsTab } from '../requests/tab.tsx';
 import { TerminalTab } from '../terminal/tab.tsx';
 import { VariablesTab } from '../variables/tab.tsx';
 import { AppOverviewTab } from './overview.tsx';
@@ -35,6 +37,7 @@ export const APP_TABS: readonly [AppTab, ...AppTab[]] = [
   { name: '', title: t('Overview'), icon: Gauge, Content: AppOverviewTab },
   { name: 'deployments', title: t('Deployments'), icon: Rocket, Content: DeploymentsTab },
   { name: 'logs', title: t('Logs'), icon: ScrollText, Content: LogsTab },
+  { name: 'requests', title: t('Requests'), icon: ArrowLeftRight, Content: RequestsTab },
   { name: 'data', title: t('Data'), icon: Database, Content: DataTab },
   { name: 'backups', title: t('Backups'), icon: Archive, Content: BackupsTab },
   { name: 'domains', title: t('Domains'), icon: Globe, Content: DomainsTab },

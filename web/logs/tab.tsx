@@ -12,20 +12,25 @@ import { Empty, Loading } from '../ui/states.tsx';
 import { searchPatternOf } from './ansi.ts';
 import type { LogContents, LogLine } from './buffer.ts';
 import { LogLines } from './lines.tsx';
+import { type LogSearch, LogSearchForm } from './search-form.tsx';
 import { type LogSelection, type LogState, useLog } from './use-log.ts';
 
 const SOURCES = [
   ['live', t('Current containers')],
+  ['archive', t('Last 14 days')],
   ['GOOD', t('Previous release')],
   ['FAILED', t('Last failed release')],
 ] as const;
+
+const WHOLE_ARCHIVE: LogSearch = { since: '', until: '', pattern: '' };
 
 /** The tab `#/app/APP/logs[/SERVICE]`. */
 export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
   const [source, setSource] = useState<LogSelection['source']>('live');
   const [node, setNode] = useState('');
   const [query, setQuery] = useState('');
-  const selection = { app: app.name, service, node, source };
+  const [archiveSearch, setArchiveSearch] = useState(WHOLE_ARCHIVE);
+  const selection = { app: app.name, service, node, source, search: archiveSearch };
   const log = useLog(selection);
   const { shown, reason, freeze } = useFrozenLog(log, JSON.stringify(selection));
   const search = useMemo(() => searchPatternOf(query), [query]);
@@ -54,7 +59,10 @@ export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
           label={t('Containers')}
           value={source}
           options={SOURCES}
-          onChange={setSource}
+          onChange={(next) => {
+            setSource(next);
+            setArchiveSearch(WHOLE_ARCHIVE);
+          }}
         />
         {isLive && otherNodes.length > 0 && (
           <SelectField
@@ -77,6 +85,7 @@ export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
           onClick={() => downloadLog(selection, lines)}
         />
       </div>
+      {source === 'archive' && <LogSearchForm onSearch={setArchiveSearch} />}
       {!missing && <ErrorAlert error={log.error} isNested />}
       {log.warnings.map((warning) => (
         <Alert key={warning} tone="warn" title={warning} />

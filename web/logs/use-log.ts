@@ -4,13 +4,16 @@ import type { PreviousLogPart__Output as PreviousLogPart } from '../../src/gener
 import { type ApiError, streamApi } from '../api.ts';
 import { followStream } from '../state.ts';
 import { createLogBuffer, type LogContents, type LogMessage } from './buffer.ts';
+import type { LogSearch } from './search-form.tsx';
 
 export interface LogSelection {
   app: string;
   service: string;
   node: string;
-  /** The running containers, or the saved logs of the last good or failed release. */
-  source: 'live' | 'GOOD' | 'FAILED';
+  /** The running containers, the archive, or the saved logs of the last good or failed release. */
+  source: 'live' | 'archive' | 'GOOD' | 'FAILED';
+  /** Selects the lines of the archive. */
+  search: LogSearch;
 }
 
 export interface LogState extends LogContents {
@@ -92,13 +95,16 @@ function followLog(
 }
 
 async function readSavedLog(
-  { app, service, source }: LogSelection,
+  { app, service, source, search }: LogSelection,
   { buffer, publish, signal }: LogSink,
 ): Promise<void> {
   type Message = { part?: PreviousLogPart; line?: LogMessage; warning?: string };
-  const request = { app, service, outcome: source, tail: TAIL_LINES };
+  const [path, request] =
+    source === 'archive'
+      ? ['SearchLogs?ansi', { app, services: service ? [service] : [], ...search }]
+      : ['PreviousLogs?ansi', { app, service, outcome: source, tail: TAIL_LINES }];
   const warnings: string[] = [];
-  for await (const { part, line, warning } of streamApi<Message>('PreviousLogs?ansi', request, signal)) {
+  for await (const { part, line, warning } of streamApi<Message>(path, request, signal)) {
     if (part) publish({ part });
     if (line) buffer.add(line);
     if (warning) warnings.push(warning);

@@ -10,6 +10,7 @@ import { PageHeader, Section } from '../ui/layout.tsx';
 import { Empty } from '../ui/states.tsx';
 import { AppTable, useAppFilter } from './app-table.tsx';
 import { NodeCard } from './node-card.tsx';
+import { ResourceTable } from './resource-table.tsx';
 import { MissingReplicas, Summary } from './summary.tsx';
 
 /** With more nodes, the cards omit the load, so that the apps stay near the top of the page. */
@@ -45,12 +46,16 @@ export function OverviewPage() {
   );
 }
 
-export const AppsPage = () => (
-  <>
-    <PageHeader title={t('Apps')} actions={<NewAppButton />} />
-    {useUi().cluster.apps.length > 0 ? <AppsSection title={t('All apps')} /> : <NoApps />}
-  </>
-);
+export function AppsPage() {
+  const hasApps = useUi().cluster.apps.length > 0;
+  return (
+    <>
+      <PageHeader title={t('Apps')} actions={<NewAppButton />} />
+      {hasApps ? <AppsSection title={t('All apps')} /> : <NoApps />}
+      {hasApps && <ResourceTable />}
+    </>
+  );
+}
 
 function AppsSection({ title }: { title: string }) {
   const { shown, controls } = useAppFilter();

@@ -83,7 +83,13 @@ export function addReplicaAction(app: App, nodes: readonly Node[]): UiAction | u
 const HELPFUL_TABS = [
   { keys: ['site-exposed', 'certificate', 'route'], tab: 'domains', title: t('Show the domains') },
   { keys: ['automation-denied'], tab: 'settings', title: t('Show the settings') },
-  { keys: ['service', 'site'], tab: 'logs', title: t('Show the logs') },
+  { keys: ['store-filled', 'disk-limit-exceeded'], tab: 'data', title: t('Show the data') },
+  { keys: ['replication-heavy'], tab: 'requests', title: t('Show the requests') },
+  {
+    keys: ['crash-loop', 'out-of-memory', 'out-of-processes', 'service', 'site'],
+    tab: 'logs',
+    title: t('Show the logs'),
+  },
   { keys: ['replica', 'volume', 'snapshot'], tab: 'data', title: t('Show the data') },
 ];
 

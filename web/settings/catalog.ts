@@ -52,6 +52,12 @@ export const SETTING_CATALOG: Readonly<Record<string, SettingDescription>> = {
     description: t('The limits of an app without its own, from its next deploy on.'),
     example: '{memory: 2G, processes: 4096}',
   },
+  block: {
+    title: t('Blocked clients'),
+    description: t('The addresses, networks and address lists that no site serves, one on each line.'),
+    example: '192.0.2.0/24',
+    isMultiline: true,
+  },
   'git.key': {
     title: t('SSH key'),
     description: t('The private key for git repositories and SFTP backups. Only its public key is shown.'),

@@ -1,0 +1,32 @@
+/** The texts of `web/requests`, the search of logs, and the limits and resources of apps. */
+export const FRENCH_TRAFFIC: Readonly<Record<string, string>> = {
+  'First minute': 'Première minute',
+  'Last minute': 'Dernière minute',
+  'Regular expression': 'Expression régulière',
+  '1 hour': '1 heure',
+  '1 day': '1 jour',
+  '7 days': '7 jours',
+  'Until it is unblocked': 'Jusqu’à son déblocage',
+  'Unblock {}': 'Débloquer {}',
+  'Block {}': 'Bloquer {}',
+  'Without a period, the last hour is shown.': 'Sans période, la dernière heure est affichée.',
+  'Top clients': 'Principaux clients',
+  Client: 'Client',
+  'Top paths': 'Principaux chemins',
+  'Status 400 or above': 'Statut 400 ou plus',
+  'Average duration': 'Durée moyenne',
+  'Latest requests': 'Dernières requêtes',
+  'No requests match the search.': 'Aucune requête ne correspond à la recherche.',
+  'Blocked clients': 'Clients bloqués',
+  'Blocked until': 'Bloqué jusqu’au',
+  'Requests in 1 h': 'Requêtes en 1 h',
+  'Errors in 1 h': 'Erreurs en 1 h',
+  Resources: 'Ressources',
+  'Last 14 days': '14 derniers jours',
+  'Show the requests': 'Afficher les requêtes',
+  'Default limits': 'Limites par défaut',
+  'The limits of an app without its own, from its next deploy on.':
+    'Les limites d’une application qui n’a pas les siennes, à partir de son prochain déploiement.',
+  'The addresses, networks and address lists that no site serves, one on each line.':
+    'Les adresses, réseaux et listes d’adresses qu’aucun site ne sert, un par ligne.',
+};

@@ -1,0 +1,61 @@
+import { Search } from 'lucide';
+import { useState } from 'preact/hooks';
+import { t } from '../i18n.ts';
+import { Button } from '../ui/button.tsx';
+import { Field, TextField } from '../ui/fields.tsx';
+
+/** The fields that `SearchLogs` and `Requests` share. Each may be empty. */
+export interface LogSearch {
+  since: string;
+  until: string;
+  pattern: string;
+}
+
+/** Returns the minute of a `datetime-local` input in UTC. */
+const toUtcMinute = (local: string): string => local && `${new Date(local).toISOString().slice(0, 16)}Z`;
+
+/** Asks for a period in the browser's time zone, and for a pattern. */
+export function LogSearchForm({ onSearch }: { onSearch: (search: LogSearch) => void }) {
+  const [since, setSince] = useState('');
+  const [until, setUntil] = useState('');
+  const [pattern, setPattern] = useState('');
+  const submit = (event: Event) => {
+    event.preventDefault();
+    onSearch({ since: toUtcMinute(since), until: toUtcMinute(until), pattern });
+  };
+  return (
+    <form class="row log-search" onSubmit={submit}>
+      <MinuteField label={t('First minute')} value={since} onChange={setSince} />
+      <MinuteField label={t('Last minute')} value={until} onChange={setUntil} />
+      <TextField
+        label={t('Regular expression')}
+        example="error|timeout"
+        value={pattern}
+        onChange={setPattern}
+      />
+      <Button type="submit" icon={Search}>
+        {t('Search')}
+      </Button>
+    </form>
+  );
+}
+
+interface MinuteFieldProps {
+  label: string;
+  value: string;
+  onChange: (value: string) => void;
+}
+
+const MinuteField = ({ label, value, onChange }: MinuteFieldProps) => (
+  <Field label={label}>
+    {(attributes) => (
+      <input
+        {...attributes}
+        type="datetime-local"
+        max="2199-12-31T23:59"
+        value={value}
+        onInput={({ currentTarget }) => onChange(currentTarget.value)}
+      />
+    )}
+  </Field>
+);
