@@ -45,6 +45,7 @@ const APP_TABS = [
   '',
   'deployments',
   'logs',
+  'requests',
   'data',
   'backups',
   'domains',

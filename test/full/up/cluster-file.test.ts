@@ -214,7 +214,17 @@ beforeAll(async () => {
         shared: [],
         scripts: 'web',
       },
-      store: { source: './store', domains: [], durable: true, master: 'node2', replica: 'node1' },
+      store: {
+        source: './store',
+        domains: [],
+        durable: true,
+        master: 'node2',
+        replica: 'node1',
+        limits: { memory: '512M' },
+        block: ['192.0.2.7'],
+        'rate-limits': { '/login': '10/m' },
+        concurrency: 8,
+      },
       tool: { source: './tool', variables: { PASSWORD: `\${SITE_PASSWORD}` }, replica: false },
       blog: {
         source: blog.http,

@@ -25,6 +25,8 @@ export const appParameters: Readonly<Record<string, string>> = {
   'exec app': 'exec APP ls',
   'volume files app': 'volume files APP data',
   'app follow app': 'app follow on APP',
+  'app block app': 'app block APP',
+  'app requests app': 'app requests APP',
   'app history app': 'app history APP',
   'logs app': 'logs APP',
   'failover show app': 'failover show APP',

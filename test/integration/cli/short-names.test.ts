@@ -49,6 +49,8 @@ async function run(
     Outdated: call,
     SiteCertificates: call,
     Releases: call,
+    Requests: call,
+    Describe: async (request) => (line.startsWith('app block') ? call(request) : {}),
     Render: call,
     RemoveSecret: call,
     Secrets: call,

@@ -17,6 +17,10 @@ export function addChartsResponses({ responses, apps }: ReturnType<typeof fakeCl
       series: wave('day', 500, at * 20).filter((_, index) => index % 6 === 0),
       intervalMs: 3_600_000,
     })),
+    resources: apps.map(({ name, master }, at) => ({
+      ...{ app: name, master, cpuPercent: 12 / (at + 1), memoryBytes: 4e8 / (at + 1), processes: 20 },
+      ...{ diskBytes: 2e9 / (at + 1), snapshots: 24, requests: Math.round(5_000 / (at + 1)), errors: 0 },
+    })),
     problems: [],
   });
   responses.Loads = ({ node: name, range = '' }) => ({

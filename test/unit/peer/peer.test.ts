@@ -119,6 +119,7 @@ test('the features contribute their keys, and their jobs, checks and protocols i
     'replica rebuilds',
     'secrets',
     'cluster settings',
+    'app resources',
     'os updates',
     'connections',
     'firewall',

@@ -5,7 +5,7 @@ import { app, parts, site } from './caddy-parts.ts';
 describe("site defaults in a node's Caddyfile", () => {
   it('adds the defaults that the app does not set', () => {
     const proxied = (inside: string) => `bind unix//run/covey/caddy-https.sock|0600
-vars covey_aside acd772706c4a
+vars covey_aside "acd772706c4a"
 tls internal
 log foo_master.ddb14
 encode zstd gzip
@@ -32,7 +32,7 @@ ${inside}`;
     expect(
       site('log {\n output discard\n}\nencode gzip\ntls internal'),
     ).toBe(`bind unix//run/covey/caddy-https.sock|0600
-vars covey_aside acd772706c4a
+vars covey_aside "acd772706c4a"
 log foo_master.ddb14/(1) {
     output discard
 }
@@ -78,7 +78,7 @@ describe('a site with TLS settings', () => {
       .filter((line) => !/^(log|encode|respond)/.test(line))
       .join('\n');
   const socket = 'unix//run/covey/caddy-https.sock|0600';
-  const mark = 'vars covey_aside acd772706c4a';
+  const mark = 'vars covey_aside "acd772706c4a"';
 
   it.each([
     ['tls me@example.com', 'tls me@example.com'],

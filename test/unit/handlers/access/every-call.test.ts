@@ -44,6 +44,7 @@ const viewerCalls = [
     'Steps',
   ],
   ...['Backups', 'BackupStore', 'Outdated', 'Settings', 'BaseDomain', 'Config', 'OpenSite', 'PreviousLogs'],
+  ...['SearchLogs', 'Requests'],
   ...['Catalog', 'Template', 'TemplateLogos'],
 ];
 const adminCalls = [
@@ -86,7 +87,7 @@ const tenantAppCalls = [
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
-  ...['Run', 'PortForward', 'ForwardConnection'],
+  ...['Run', 'PortForward', 'ForwardConnection', 'SearchLogs', 'Requests'],
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
   ...['Describe', 'Reveal', 'ExportProject', 'ExportData'],
 ];

@@ -74,6 +74,7 @@ function createDeps(state: MemoryState = {}, { inherited = [] as string[], canSe
     fault: () => fault,
     acceptsHandovers: () => true,
     sendLastState,
+    holds: { begin: async () => note('hold'), abandon: async () => note('abandon hold') },
     onUnsentState: (app: string) => void unsent.push(app),
     time,
     logger,
@@ -198,6 +199,7 @@ describe('a full store', () => {
     const memory = start(withFreeSpace(0, 20, 20));
     await time.runTo(1_000);
     expect(released()).toEqual({ a: FULL.cause });
+    expect(calls.map((call) => call.replace(/^\S+ /, ''))).toEqual(['hold', 'stop', 'send']);
     expect(await waiting(memory)).toEqual([]);
   });
 

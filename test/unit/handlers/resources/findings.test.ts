@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import { createDiskUse } from '../../../../src/handlers/resources/disk-use.ts';
+import { createIncidents } from '../../../../src/handlers/resources/incidents.ts';
+import { GIB } from '../../../../src/lib/bytes.ts';
+
+const MINUTE = 60_000;
+
+describe('a container', () => {
+  const web = { id: 'a', app: 'shop', service: 'web', state: 'running', restarts: 5 } as const;
+
+  function afterExits(exitCode: number) {
+    const clock = { now: 0 };
+    const incidents = createIncidents(() => clock.now);
+    for (; clock.now < MINUTE; clock.now += 20_000)
+      incidents.noteExit({ id: 'a', exitCode, isOutOfMemory: false });
+    return {
+      clock,
+      reasonsOf: (container = web) => incidents.findings([container]).map(({ reason }) => reason),
+    };
+  }
+
+  it('that crashes every 20 s is a problem also while it runs, until it has run for 15 minutes', () => {
+    const { clock, reasonsOf } = afterExits(1);
+    clock.now += 14 * MINUTE;
+    expect(reasonsOf()).toEqual(['crash-loop']);
+    clock.now += MINUTE;
+    expect(reasonsOf()).toEqual([]);
+  });
+
+  it('that exits on purpose or is restarted by a user is no problem', () => {
+    expect(afterExits(0).reasonsOf()).toEqual([]);
+    expect(afterExits(143).reasonsOf({ ...web, restarts: 0 } as never)).toEqual([]);
+  });
+});
+
+describe('the volume store', () => {
+  function watchStore() {
+    let now = 0;
+    const disk = createDiskUse(() => now);
+    const note = (free: number, growing: number, limit?: number) => {
+      now += 5_000;
+      disk.note({ size: 100 * GIB, free: free * GIB }, [
+        { app: 'large', bytes: 80 * GIB, limit: undefined },
+        { app: 'growing', bytes: growing * GIB, limit: limit && limit * GIB },
+      ]);
+    };
+    return { disk, note };
+  }
+
+  it('is filled by the app that grows, and not by the largest', () => {
+    const { disk, note } = watchStore();
+    note(15, 1);
+    note(12, 4);
+    expect(disk.findings()).toEqual([]);
+    note(9, 7);
+    expect(disk.imminentFiller()).toBe('growing');
+    expect(disk.findings()).toMatchObject([{ app: 'growing', reason: 'store-filled' }]);
+  });
+
+  it('stops an app only when it grows beyond its limit, so that it can be started to delete files', () => {
+    const { disk, note } = watchStore();
+    const overrunsAt = (size: number) => {
+      note(19, size, 2);
+      return disk.takeOverruns();
+    };
+    expect([1, 2, 4, 4, 3, 3.5].map(overrunsAt)).toEqual([[], [], ['growing'], [], [], ['growing']]);
+  });
+});
