@@ -1,8 +1,10 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mustExec } from '../lab/containers.ts';
 import * as lab from '../lab/lab.ts';
-import { names } from '../lab/settings.ts';
+import { run } from '../lab/run.ts';
+import { names, root } from '../lab/settings.ts';
 import { dockerTools } from '../test/support/docker-tools.ts';
 
 /** Returns the environment for a CLI on this machine that operates the lab through node1. */
@@ -19,5 +21,37 @@ export async function operatorEnvironment(home: string): Promise<Record<string, 
     DOCKER_CONFIG: (await dockerTools()).dockerConfig,
     COVEY_TLS_DIR: tls,
     COVEY_PEERS: `${await lab.address('node1')}:7700`,
+  };
+}
+
+export interface Operator {
+  home: string;
+  /** Runs the CLI in `home`, and returns its output. */
+  covey(...args: string[]): Promise<string>;
+  /** Creates a project in `home`. `template` is a directory of this repository to copy first. */
+  write(project: string, files: Record<string, string>, template?: string): Promise<void>;
+  /** Destroys the apps of the projects, and deletes `home`. */
+  remove(): Promise<void>;
+}
+
+export async function createOperator(): Promise<Operator> {
+  const home = await mkdtemp(join(tmpdir(), 'covey-bench-'));
+  const env = await operatorEnvironment(home);
+  const projects: string[] = [];
+  const covey = (...args: string[]) =>
+    run([process.execPath, join(root, 'bin/covey'), ...args], { env, cwd: home });
+  return {
+    home,
+    covey,
+    async write(project, files, template) {
+      projects.push(project);
+      await mkdir(join(home, project));
+      if (template) await cp(join(root, template), join(home, project), { recursive: true });
+      for (const [name, text] of Object.entries(files)) await writeFile(join(home, project, name), text);
+    },
+    async remove() {
+      for (const app of projects) await covey('app', 'destroy', app, '--yes', '--wait');
+      await rm(home, { recursive: true, force: true });
+    },
   };
 }
