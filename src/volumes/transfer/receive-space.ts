@@ -28,6 +28,8 @@ export function createReceiveSpace(
   /** The free space at the start of each volume's last refused stream. */
   const refusals = new Map<string, { free: number; until: number }>();
   return async (volume) => {
+    // The space of deleted files is free only after a commit.
+    if (refusals.has(volume)) await sync(root);
     const start = await readSpace(root);
     const reserve = reserveBytesOf(start);
     for (const [name, { until }] of refusals) if (until < performance.now()) refusals.delete(name);
