@@ -86,13 +86,18 @@ async function createFeature(node: string, state: ReturnType<typeof clusterWith>
   const core = {
     config: { state: stateOf(node) },
     docker: { containers: async () => [] },
-    gossip: {},
+    gossip: { states: () => new Map() },
     watched: { view, containers: createWatched([]) },
     cluster: fakeContext({ node, peer, ...state, timeouts: { observe: 20_000 } }),
   };
   const feature = await openUsageHistory(
     core as unknown as Core,
     { storage: { certificates: async () => [] } } as never,
+    {
+      usage: () =>
+        new Map(Object.keys(APPS).map((app) => [app, { cpuPercent: 1, memoryBytes: 5, tasks: 1 }])),
+      data: () => [],
+    } as never,
   );
   cleanup.add(() => feature.close?.());
   return feature;
@@ -135,7 +140,10 @@ test('Usage adds the requests of all nodes, and returns only their own apps to a
     { app: 'bank', total: 20, intervalMs: 60 * MINUTE_MS, series: { length: 24, 0: 10, 23: 10 } },
     { app: 'shop', total: 30, intervalMs: 20_000, series: { 0: 10 } },
   ]);
-  expect((await tenant.usage()).apps).toMatchObject([{ app: 'shop', total: 30 }]);
+  expect(await tenant.usage()).toMatchObject({
+    apps: [{ app: 'shop', total: 30 }],
+    resources: [{ app: 'shop', memoryBytes: 10, requests: 30 }],
+  });
 });
 
 test('Usage reports a node that rejects the call, and returns the requests of the others', async () => {
