@@ -59,7 +59,9 @@ const peer: Probe = async (node) => {
     'exec',
     'covey-peer',
     // The lab also starts old releases, and those before 0.4.0 have no `covey debug`.
-    ...['sh', '-c', 'covey debug health || covey health'],
+    'sh',
+    '-c',
+    'covey debug health || covey health',
   ]);
   return exitCode === 0 ? undefined : `${stdout}${stderr}`.trim().split('\n').slice(-3).join(' ');
 };

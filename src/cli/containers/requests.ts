@@ -61,7 +61,11 @@ export function requestsCommand(): Command {
 
 function requestsText({ requests, total }: RequestsReply): string {
   const rows = requests.map(({ time, client, method, status, durationMs, host, path }) => [
-    ...[`${time.slice(0, 19)}Z`, client, `${status}`, `${durationMs} ms`, `${method} ${host}${path}`],
+    `${time.slice(0, 19)}Z`,
+    client,
+    `${status}`,
+    `${durationMs} ms`,
+    `${method} ${host}${path}`,
   ]);
   const table = formatTable(['TIME', 'CLIENT', 'STATUS', 'DURATION', 'REQUEST'], rows, 'No requests.');
   return total > rows.length ? `${table}\n\nThese are the last ${rows.length} of ${total} requests.` : table;
@@ -73,7 +77,10 @@ function topText(app: string, { clients, paths, total }: RequestsReply): string 
     const rows = totals
       .slice(0, SHOWN_TOTALS)
       .map(({ name, requests, errors, durationMs }) => [
-        ...[name, `${requests}`, `${errors}`, `${Math.round(durationMs / requests)} ms`],
+        name,
+        `${requests}`,
+        `${errors}`,
+        `${Math.round(durationMs / requests)} ms`,
       ]);
     return formatTable([title, 'REQUESTS', 'ERRORS', 'AVERAGE'], rows, '');
   };

@@ -55,7 +55,10 @@ export async function logsFeature({ config, docker, proxies, watched, cluster }:
   }
 
   const deps = {
-    ...{ node, archive, collector, engine: docker },
+    node,
+    archive,
+    collector,
+    engine: docker,
     findApp: async (name: string, signal: AbortSignal) => findApp(await loadRecords(kv, signal), name),
   };
   return {

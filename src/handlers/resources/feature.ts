@@ -35,7 +35,7 @@ export function resourcesFeature(core: Core, cgroups = '/run/cgroup'): Resources
   const disk = createDiskUse();
   const findingChanges = createWatched<void>(undefined);
   let sample = NO_SAMPLE;
-  let reported = '';
+  let reported = '[]';
 
   const containers = () => appContainersOf(watched.containers.get(), watched.view.get());
   const findings = (): AppFinding[] => [...incidents.findings(containers()), ...disk.findings()];
@@ -60,7 +60,7 @@ export function resourcesFeature(core: Core, cgroups = '/run/cgroup'): Resources
     for (const id of watchdog.takeMemoryKills()) incidents.noteMemoryKill(id);
     disk.note(await readStoreSpace(store.root), data());
     const current = JSON.stringify(findings().map(({ app, reason, subject }) => [app, reason, subject]));
-    if (current !== (reported || '[]')) findingChanges.set();
+    if (current !== reported) findingChanges.set();
     reported = current;
   }
 

@@ -10,7 +10,11 @@ const OMITTED_FIELDS = [
   ...['headers', 'tls', 'proto', 'remote_ip', 'remote_port', 'transfer_encoding'].map(
     (name) => `request>${name}`,
   ),
-  ...['bytes_read', 'user_id', 'size', 'resp_headers', 'error'],
+  'bytes_read',
+  'user_id',
+  'size',
+  'resp_headers',
+  'error',
 ];
 
 /** Adds the request log to a configuration. A site that sends its access log elsewhere is left out. */

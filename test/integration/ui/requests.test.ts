@@ -47,12 +47,10 @@ test('a top client is blocked in one step, which keeps the other blocks', async 
     undefined,
     ({ responses }) => {
       responses.Requests = () => ({
-        ...{
-          total: 900,
-          warnings: [],
-          clients: [total('192.0.2.7')],
-          paths: [total('shop.example/<b>login')],
-        },
+        total: 900,
+        warnings: [],
+        clients: [total('192.0.2.7')],
+        paths: [total('shop.example/<b>login')],
         requests: [{ ...request, host: 'shop.example', path: '/<b>login' }],
       });
       responses.Describe = () => ({

@@ -18,8 +18,15 @@ export function addChartsResponses({ responses, apps }: ReturnType<typeof fakeCl
       intervalMs: 3_600_000,
     })),
     resources: apps.map(({ name, master }, at) => ({
-      ...{ app: name, master, cpuPercent: 12 / (at + 1), memoryBytes: 4e8 / (at + 1), processes: 20 },
-      ...{ diskBytes: 2e9 / (at + 1), snapshots: 24, requests: Math.round(5_000 / (at + 1)), errors: 0 },
+      app: name,
+      master,
+      cpuPercent: 12 / (at + 1),
+      memoryBytes: 4e8 / (at + 1),
+      processes: 20,
+      diskBytes: 2e9 / (at + 1),
+      snapshots: 24,
+      requests: Math.round(5_000 / (at + 1)),
+      errors: 0,
     })),
     problems: [],
   });

@@ -113,8 +113,11 @@ test('a site from a CADDYFILE is reachable only from the machine, because its di
 
 test('a site loses the prefix that its proxy label strips', () => {
   const entrances = ['', '/api'].map((path, index) => ({
-    ...{ site: { host: 'a.example', path }, service: 'web', port: 80 + index },
-    ...{ clients: 'anyone', conditions: [] },
+    site: { host: 'a.example', path },
+    service: 'web',
+    port: 80 + index,
+    clients: 'anyone',
+    conditions: [],
   }));
   const siteLabels = [{ site: 'a.example/api', applied: true, strips: '/api' }];
   const { caddyfile } = exportedSitesOf(projectOf({ entrances }, { sites: [], siteLabels }));
