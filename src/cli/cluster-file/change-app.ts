@@ -16,6 +16,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import type { CliSession } from '../session.ts';
 import type { Consent } from './difference.ts';
 import type { DirectorySource } from './directory-source.ts';
+import { splitForTenant } from './owned-app.ts';
 import type { ClusterFile } from './read-file.ts';
 import type { AppSpec } from './schema.ts';
 
@@ -56,7 +57,21 @@ export async function changeApp(context: ApplyContext, change: AppChange): Promi
     (await connection.call(clusterMethods.WhoAmI, {}, { signal })).name === owner
   )
     return await changeAs(context.session, context, change);
-  // An app belongs to the user who creates it.
+  const settings = await withExistingTargets(context.session, context, change.settings);
+  const { byTenant, byOperator } = splitForTenant(
+    settings,
+    (target) => context.file.spec.apps?.[target]?.owner === owner,
+  );
+  const warnings = await createAsOwner(context, { ...change, settings: byTenant }, owner);
+  if (Object.keys(byOperator).length === 0) return warnings;
+  // The rules of a new app need no consent.
+  const consenting: ApplyContext = { ...context, given: [...context.given, '--allow-access'] };
+  const rest = { ...change, isNew: false, hasOtherSource: false, settings: byOperator };
+  return [...warnings, ...(await deploy(context.session, consenting, rest))];
+}
+
+async function createAsOwner(context: ApplyContext, change: AppChange, owner: string): Promise<string[]> {
+  const { connection, signal } = context.session;
   const request = {
     user: owner,
     note: `creates ${change.name} from a cluster file`,

@@ -241,6 +241,10 @@ beforeAll(async () => {
         master: 'node1',
         replica: 'node3',
         domains: ['site.agency.lab'],
+        // The tenant could not choose these.
+        protect: [{ site: '/admin', from: ['office'] }],
+        block: ['office'],
+        links: ['store:8000'],
       },
       [plain.name]: {
         source: plain.http,
