@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { execa, type ResultPromise } from 'execa';
 import { loadFullEnvironment } from '../../config/cli-environment.ts';
-import { runCommand } from '../../lib/command.ts';
+import { type CommandOptions, runCommand } from '../../lib/command.ts';
 import { createSshLogin, sshArguments } from '../cluster/ssh.ts';
 import { createSshSocketDir } from '../cluster/ssh-session.ts';
 
@@ -46,6 +46,19 @@ const IDLE_SECONDS = 120;
 const CLOSE_TIMEOUT_MS = 5_000;
 
 /**
+ * Returns the ciphers that the user's configuration allows, with AES-GCM first. Processors have instructions for
+ * it, so it needs half the time of OpenSSH's default. An invalid configuration has none, and the login reports it.
+ */
+async function loadCiphersBySpeed(destination: string, options: CommandOptions): Promise<string[]> {
+  const { stdout } = await runCommand('ssh', ['-G', '--', destination], { ...options, accept: [0, 255] });
+  const { gcm = [], others = [] } = Object.groupBy(
+    /^ciphers (\S+)$/m.exec(stdout)?.[1]?.split(',') ?? [],
+    (cipher) => (cipher.includes('-gcm') ? 'gcm' : 'others'),
+  );
+  return [...gcm, ...others];
+}
+
+/**
  * Opens the SSH connection. If it breaks, the next command opens a new one.
  * @param options.identity the file of a private key
  * @throws CoveyError `invalid` or `unavailable`
@@ -54,8 +67,11 @@ export async function connectRemoteHost(
   destination: string,
   { identity, signal }: { identity?: string | undefined; signal: AbortSignal },
 ): Promise<RemoteHost> {
+  const env = loadFullEnvironment();
+  const ciphers = await loadCiphersBySpeed(destination, { env, signal });
   const directory = await createSshSocketDir();
   const settings = [
+    ...(ciphers.length > 0 ? [`Ciphers=${ciphers.join()}`] : []),
     'ControlMaster=auto',
     `ControlPath=${directory}/socket`,
     `ControlPersist=${IDLE_SECONDS}`,
@@ -64,7 +80,6 @@ export async function connectRemoteHost(
     ...settings.flatMap((setting) => ['-o', setting]),
     ...(identity === undefined ? [] : ['-i', identity]),
   ];
-  const env = loadFullEnvironment();
   const removeDirectory = () => rm(directory, { recursive: true, force: true });
   try {
     const machine = createSshLogin(destination, options);
