@@ -1,9 +1,9 @@
 // The compressed logs of this node: one directory for each app, with files that never change.
 import { randomBytes } from 'node:crypto';
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { zstdCompress, zstdDecompress } from 'node:zlib';
+import { zstdCompress } from 'node:zlib';
 import type { AppRecord, NamedRecord } from '../../app/record.ts';
 import { DAY_MS } from '../../lib/durations.ts';
 import { ifExists, writeNewFile } from '../../lib/files.ts';
@@ -36,8 +36,6 @@ export interface LogArchive {
   addGap(app: NamedRecord, source: LogSource, until: number): Promise<void>;
   /** Returns the app's segments, also from its former names, oldest first. */
   list(app: NamedRecord): Promise<Segment[]>;
-  /** Returns undefined if the segment was deleted meanwhile. Errors: those of zlib. */
-  read(segment: Segment): Promise<Buffer | undefined>;
   /** Deletes what is too old. Beyond `maxBytes`, the apps with the largest logs lose their oldest ones. */
   sweep(apps: readonly NamedRecord[], maxBytes: number, now: number): Promise<void>;
 }
@@ -125,10 +123,6 @@ export function openLogArchive(root: string): LogArchive {
     async addGap(app, source, until) {
       const first = (await list(app)).findLast((each) => isSameSource(each, source))?.last ?? 0;
       await write(directoryOf(app.name, app.record), { ...source, first, last: until }, Buffer.alloc(0));
-    },
-    async read({ path }) {
-      const content = await ifExists(readFile(path));
-      return content && (await promisify(zstdDecompress)(content, { chunkSize: 1024 * 1024 }));
     },
     async sweep(apps, maxBytes, now) {
       const inUse = new Set(apps.flatMap(directoriesOf));

@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import { readJson } from '../../lib/json.ts';
+import { parseAccessLine } from '../../proxy/caddy/access-log.ts';
 
 export interface LogEntry {
   /** RFC 3339 in UTC with nine fractional digits, so it sorts as text. */
@@ -27,16 +28,11 @@ export const toEntry = (header: string, text: string): LogEntry => ({
   text,
 });
 
-export function parseEntries(text: string): LogEntry[] {
-  const lines = text.split('\n');
-  return Array.from({ length: lines.length >> 1 }, (_, index) =>
-    toEntry(lines[2 * index] ?? '', lines[2 * index + 1] ?? ''),
-  );
-}
+export const isPartial = (flag: string): boolean => flag !== flag.toLowerCase();
 
-export function flagOf(stream: string, isPartial: boolean): string {
+export function flagOf(stream: string, isContinued: boolean): string {
   const flag = stream === 'stderr' ? 'e' : 'o';
-  return isPartial ? flag.toUpperCase() : flag;
+  return isContinued ? flag.toUpperCase() : flag;
 }
 
 const dockerLineSchema = z.object({
@@ -61,37 +57,27 @@ export function parseDockerLog(text: string): LogEntry[] {
   });
 }
 
-const requestLineSchema = z.object({
-  ts: z.number().min(0).max(1e11),
-  logger: z.string(),
-  request: z.object({ client_ip: z.string(), method: z.string(), host: z.string(), uri: z.string() }),
-  status: z.number(),
-  duration: z.number(),
-});
-
 const MAX_FIELD_CHARS = 300;
 
 /** A client chooses these fields, so they must not shift the others. */
 const asField = (text: string): string => text.slice(0, MAX_FIELD_CHARS).replace(/[\s\p{Cc}]/gu, '_') || '-';
 
-/** Parses lines of Caddy's request log. The content of an entry is `CLIENT METHOD STATUS MS HOST PATH`. */
-export function parseRequestLog(text: string): (LogEntry & { app: string })[] {
-  return text.split('\n').flatMap((line) => {
-    const parsed = line === '' ? undefined : readJson(line, requestLineSchema);
-    if (parsed === undefined) return [];
-    const { ts, logger, request, status, duration } = parsed;
+/**
+ * Returns the requests among the entries of Caddy's output. The content of each is
+ * `CLIENT METHOD STATUS MS HOST PATH`.
+ */
+export function requestEntriesOf(output: readonly LogEntry[]): (LogEntry & { app: string })[] {
+  // Docker splits long lines, and a client must not be able to hide behind large headers.
+  let start = '';
+  return output.flatMap(({ time, flag, text }) => {
+    const line = `${start}${text}`;
+    start = isPartial(flag) ? line : '';
+    const request = isPartial(flag) ? undefined : parseAccessLine(line);
+    if (request === undefined) return [];
+    const { app, client, method, status, ms, host, uri } = request;
     // Queries and path parameters often have a token or a session.
-    const [path = ''] = request.uri.split(/[?;#]/, 1);
-    const fields = [
-      request.client_ip,
-      request.method,
-      `${status}`,
-      `${Math.round(duration * 1_000)}`,
-      request.host,
-      path,
-    ];
-    // An app's additional logs are named `APP/NAME`.
-    const [app = ''] = logger.slice('http.log.access.'.length).split('/', 1);
-    return { app, time: entryTimeOf(ts * 1e6), flag: 'o', text: fields.map(asField).join(' ') };
+    const [path = ''] = uri.split(/[?;#]/, 1);
+    const fields = [client, method, `${status}`, `${Math.round(ms)}`, host, path];
+    return { app, time, flag: 'o', text: fields.map(asField).join(' ') };
   });
 }

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { recordedAppsIn } from '../../cluster/view.ts';
+import { DOCKER_CONTAINERS_DIR } from '../../docker/disk-usage.ts';
 import { GIB } from '../../lib/bytes.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { poll } from '../../lib/retry.ts';
-import { requestLogPath } from '../../proxy/caddy/request-log.ts';
 import { readStoreSpace } from '../../volumes/free-space.ts';
 import type { Core, Feature } from '../feature.ts';
 import { openLogArchive } from './archive.ts';
@@ -34,8 +34,8 @@ export async function logsFeature({ config, docker, proxies, watched, cluster }:
     logger,
     containers: watched.containers.get,
     stateFile: join(config.state, 'log-positions.json'),
-    containersDirectory: '/var/lib/docker/containers',
-    requestLog: requestLogPath(config.run),
+    containersDirectory: DOCKER_CONTAINERS_DIR,
+    caddyContainer: config.caddyContainer,
   });
   let unswept = { bytes: 0, since: Number.NEGATIVE_INFINITY };
 
@@ -71,6 +71,10 @@ export async function logsFeature({ config, docker, proxies, watched, cluster }:
       'log archive': async (signal) => {
         await proxies.waitForView(signal);
         await poll(collectAndSweep, { intervalMs: COLLECT_INTERVAL_MS }, signal);
+      },
+      'logs of new containers': async (signal) => {
+        await proxies.waitForView(signal);
+        for await (const _ of watched.apps.changes(signal)) await collector.followNew();
       },
     },
     close: collector.close,

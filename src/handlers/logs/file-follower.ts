@@ -1,4 +1,4 @@
-// Reads the new lines of a log file that its writer rotates.
+// Reads the new lines of a log file that Docker rotates.
 import type { Stats } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -32,15 +32,10 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
 
 const idOf = ({ ino, birthtimeMs }: Stats): string => `${ino}-${Math.round(birthtimeMs)}`;
 
-/**
- * The current file stays open, so its last lines can still be read after it was deleted with its container.
- * @param isRotated selects the earlier files in the same directory
- */
-export function followLogFile(
-  path: string,
-  isRotated: (name: string) => boolean,
-  start?: LogCursor,
-): FileFollower {
+const isRotated = (name: string): boolean => /\.log\.\d+$/.test(name);
+
+/** The current file stays open, so its last lines can still be read after it was deleted with its container. */
+export function followLogFile(path: string, start?: LogCursor): FileFollower {
   let cursor = start;
   let held: { id: string; handle: FileHandle } | undefined;
 

@@ -1,4 +1,5 @@
 // Searches the archive of this node.
+import { nameAt } from '../../app/lifetime.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import type { LoggedRequest } from '../../generated/covey/v1/LoggedRequest.ts';
@@ -7,17 +8,15 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { LogArchive, LogSource, Segment } from './archive.ts';
 import type { LogCollector } from './collector.ts';
-import { flagOf, formatEntries, type LogEntry } from './entries.ts';
-import { type LogQuery, parseLogQuery, selectEntries } from './query.ts';
+import { flagOf, formatEntries, isPartial, type LogEntry, requestEntriesOf } from './entries.ts';
+import { grepEntries } from './grep.ts';
+import { type LogQuery, parseLogQuery } from './query.ts';
 import { createRequestTotals } from './request-totals.ts';
 import { byTime, MAX_SEARCH_LINES, newestOf, parseLimit } from './results.ts';
 
-/** The text that one search has in memory at a time. Each batch costs a process. */
-const BATCH_BYTES = 16 * 1024 * 1024;
-
 export interface NodeSearchDeps {
   node: string;
-  archive: Pick<LogArchive, 'list' | 'read'>;
+  archive: Pick<LogArchive, 'list'>;
   collector: Pick<LogCollector, 'flushOutput' | 'flushRequests'>;
   engine: Pick<Engine, 'logLines'>;
   /** Errors: `not-found`. */
@@ -26,62 +25,85 @@ export interface NodeSearchDeps {
 
 const formatTime = (at: number): string => `${new Date(at).toISOString().slice(0, 19)}Z`;
 
-function createSearch({ node, archive }: NodeSearchDeps, query: LogQuery, signal: AbortSignal) {
+const subjectOf = (container: string): string => (container ? `Lines of ${container}` : 'Requests');
+
+function createSearch({ node, engine }: NodeSearchDeps, query: LogQuery, signal: AbortSignal) {
   const warnings = new Set<string>();
+  const warn = (subject: string, cause: string) =>
+    warnings.add(`${subject} may be missing on ${node}: ${cause}`);
   const overlaps = ({ first, last }: Segment) =>
     last >= Date.parse(query.since) && first <= Date.parse(query.until);
 
-  function warnAbout({ container, first, last }: Segment, cause: string): void {
-    const period = `${first > 0 ? `from ${formatTime(first)} ` : ''}until ${formatTime(last)}`;
-    warnings.add(
-      `${container ? `Lines of ${container}` : 'Requests'} ${period} may be missing on ${node}: ${cause}`,
-    );
-  }
-
-  /** Yields the selected entries of one source in batches, the newest batch first. */
+  /** Yields the selected entries of one source, roughly one batch for each segment, the newest batch first. */
   async function* batchesOf(segments: readonly Segment[]): AsyncGenerator<LogEntry[]> {
-    let texts: Buffer[] = [];
-    let bytes = 0;
-    for (const segment of segments.filter(overlaps).toReversed()) {
-      signal.throwIfAborted();
-      if (segment.bytes === 0) warnAbout(segment, 'there were more than it can store.');
-      else {
-        const text = await archive
-          .read(segment)
-          .catch((thrown) => void warnAbout(segment, asCoveyError(thrown).message));
-        if (text) texts.unshift(text);
-        bytes += text?.length ?? 0;
-      }
-      // Without a pattern, the newest segment is often enough.
-      if (bytes < (query.pattern ? BATCH_BYTES : 1)) continue;
-      yield await selectEntries(Buffer.concat(texts), query, signal);
-      [texts, bytes] = [[], 0];
+    const newestFirst = segments.filter(overlaps).toReversed();
+    const files = newestFirst.flatMap(({ path, bytes }) => (bytes > 0 ? path : []));
+    const search = grepEntries({ files }, query, signal);
+    let [batch, passed]: [LogEntry[], number] = [[], 0];
+    // A gap matters only if the search gets that far.
+    const passSegmentsAfter = (at: number) => {
+      for (let next = newestFirst[passed]; next && next.first > at; next = newestFirst[++passed])
+        if (next.bytes === 0) warn(periodOf(next), 'there were more than it can store.');
+    };
+    try {
+      let step = await search.next();
+      for (; !step.done; step = await search.next())
+        for (const entry of step.value) {
+          const at = Date.parse(entry.time);
+          if (at < (newestFirst[passed]?.first ?? 0)) {
+            yield batch;
+            batch = [];
+            passSegmentsAfter(at);
+          }
+          batch.push(entry);
+        }
+      if (step.value) warn(subjectOf(segments[0]?.container ?? ''), step.value);
+      yield batch;
+      passSegmentsAfter(Number.NEGATIVE_INFINITY);
+    } finally {
+      await search.return('');
     }
-    yield await selectEntries(Buffer.concat(texts), query, signal);
   }
-  return { warnings, batchesOf };
+
+  /** Returns the selected entries among the last lines of a container whose log file the peer cannot read. */
+  async function readThroughDocker(
+    { id, name }: Container,
+    subject: string,
+    convert: (output: LogEntry[]) => LogEntry[] = (output) => output,
+  ): Promise<LogEntry[]> {
+    const options = { tail: MAX_SEARCH_LINES, since: query.since, follow: false, name, signal };
+    try {
+      const output = await Array.fromAsync(
+        engine.logLines(id, options),
+        ({ time, stream, line, partial }) => ({
+          time,
+          flag: flagOf(stream, partial),
+          text: line.toString(),
+        }),
+      );
+      warn(
+        subject,
+        `the log of ${name} is not a json-file in /var/lib/docker, so only its last lines were searched.`,
+      );
+      return (
+        await Array.fromAsync(grepEntries({ text: formatEntries(convert(output)) }, query, signal))
+      ).flat();
+    } catch (thrown) {
+      signal.throwIfAborted();
+      warn(subject, asCoveyError(thrown).message);
+      return [];
+    }
+  }
+  return { warnings, batchesOf, readThroughDocker };
 }
 
-/** Returns what Docker still has of a container whose log file the peer cannot read. */
-async function readThroughDocker(
-  { engine }: NodeSearchDeps,
-  { id, name }: Container,
-  query: LogQuery,
-  signal: AbortSignal,
-) {
-  const options = { tail: MAX_SEARCH_LINES, since: query.since, follow: false, name, signal };
-  const entries = await Array.fromAsync(engine.logLines(id, options), ({ time, stream, line, partial }) => ({
-    time,
-    flag: flagOf(stream, partial),
-    text: line.toString(),
-  }));
-  return await selectEntries(Buffer.from(formatEntries(entries)), query, signal);
-}
+const periodOf = ({ container, first, last }: Segment): string =>
+  `${subjectOf(container)} ${first > 0 ? `from ${formatTime(first)} ` : ''}until ${formatTime(last)}`;
 
 function toEvent({ service, container }: LogSource, { time, flag, text }: LogEntry): PreviousLogsEvent {
   const stream = flag.toLowerCase() === 'e' ? 'STDERR' : 'STDOUT';
   return {
-    line: { service, container, stream, time, line: Buffer.from(text), partial: flag !== flag.toLowerCase() },
+    line: { service, container, stream, time, line: Buffer.from(text), partial: isPartial(flag) },
   };
 }
 
@@ -95,7 +117,7 @@ export function nodeSearchLogsHandler(deps: NodeSearchDeps): RpcHandlers['Peer']
       (request.services.length === 0 || request.services.includes(service)) &&
       ['', container].includes(request.container);
     const unreadable = await deps.collector.flushOutput(app.name);
-    const { warnings, batchesOf } = createSearch(deps, query, signal);
+    const { warnings, batchesOf, readThroughDocker } = createSearch(deps, query, signal);
     const found: (LogEntry & { source: LogSource })[] = [];
     const add = (source: LogSource, entries: readonly LogEntry[]) => {
       for (const entry of newestOf(entries, limit)) found.push({ ...entry, source });
@@ -111,15 +133,7 @@ export function nodeSearchLogsHandler(deps: NodeSearchDeps): RpcHandlers['Peer']
     }
     for (const container of unreadable) {
       const source = { service: container.service, container: container.name };
-      if (!isSelected(source)) continue;
-      let reason = 'its log is not a json-file in /var/lib/docker, so only its last lines were searched.';
-      try {
-        add(source, await readThroughDocker(deps, container, query, signal));
-      } catch (thrown) {
-        signal.throwIfAborted();
-        reason = asCoveyError(thrown).message;
-      }
-      warnings.add(`Lines of ${container.name} may be missing on ${deps.node}: ${reason}`);
+      if (isSelected(source)) add(source, await readThroughDocker(container, subjectOf(container.name)));
     }
     for (const warning of warnings) yield { warning };
     for (const entry of found.toSorted(byTime)) yield toEvent(entry.source, entry);
@@ -139,17 +153,24 @@ export function nodeRequestsHandler(deps: NodeSearchDeps): RpcHandlers['Peer']['
   return async (request, { signal }) => {
     const [query, limit] = [parseLogQuery(request), parseLimit(request.tail, 100)];
     const app = await deps.findApp(request.app, signal);
-    await deps.collector.flushRequests();
-    const { warnings, batchesOf } = createSearch(deps, query, signal);
+    const unreadable = await deps.collector.flushRequests();
+    const { warnings, batchesOf, readThroughDocker } = createSearch(deps, query, signal);
     const totals = createRequestTotals();
     let newest: ReturnType<typeof toRequest>[] = [];
-    for await (const batch of batchesOf(
-      (await deps.archive.list(app)).filter(({ container }) => container === ''),
-    )) {
+    const add = (batch: readonly LogEntry[]) => {
       const requests = batch.map(toRequest);
       for (const each of requests) totals.add(each);
       if (newest.length < limit) newest = newestOf(requests.concat(newest), limit);
-    }
+    };
+    // Without the other apps, only a request under the name of that time is certain to be this app's.
+    const isOwn = (each: LogEntry & { app: string }) => {
+      const at = Date.parse(each.time);
+      return at >= (app.record.created_at ?? 0) && each.app === nameAt(app.name, app.record, at);
+    };
+    for (const caddy of unreadable)
+      add(await readThroughDocker(caddy, subjectOf(''), (output) => requestEntriesOf(output).filter(isOwn)));
+    const segments = (await deps.archive.list(app)).filter(({ container }) => container === '');
+    for await (const batch of batchesOf(segments)) add(batch);
     return { requests: newest, ...totals.read(), warnings: [...warnings] };
   };
 }

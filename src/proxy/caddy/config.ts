@@ -13,7 +13,6 @@ import { type HoldRoutePaths, namedHoldRoutes, namedRelayRoute, repeatRoute } fr
 import { withMisdirectedRoutes } from './misdirected.ts';
 import { withPermissionServer } from './permission.ts';
 import { hasProtectionMarker, withUncheckedRequestErrors } from './protection.ts';
-import { withRequestLog } from './request-log.ts';
 import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 import { blockRoutes } from './traffic.ts';
 import { trustSettings } from './trusted-proxies.ts';
@@ -289,7 +288,7 @@ export function prepareCaddyConfig(
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
   const logged = withWriteLog({ ...adapted, apps: { ...adapted.apps, http: moved } }, holdPaths.run);
-  return withPermissionServer(withRequestLog(logged, holdPaths.run), holdPaths.run);
+  return withPermissionServer(logged, holdPaths.run);
 }
 
 /**

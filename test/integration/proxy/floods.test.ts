@@ -1,16 +1,15 @@
 // Blocks, rate limits, the queue and the request log, through real HAProxy and Caddy.
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
-import { parseRequestLog } from '../../../src/handlers/logs/entries.ts';
+import { requestEntriesOf } from '../../../src/handlers/logs/entries.ts';
 import { serveTrafficGate } from '../../../src/handlers/traffic/gate.ts';
 import { formatBlock } from '../../../src/lib/blocks.ts';
-import { requestLogPath } from '../../../src/proxy/caddy/request-log.ts';
 import { trafficSocket } from '../../../src/render/traffic.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
@@ -208,9 +207,9 @@ it('logs a request under its app, and archives neither its query nor its credent
     headers: { authorization: 'Bearer hidden' },
   });
   await vi.waitFor(async () => {
-    const log = await readFile(requestLogPath(node.run), 'utf8');
-    expect(log).not.toContain('hidden');
-    const entries = parseRequestLog(log).map(({ app, text }) => `${app}: ${text}`);
+    const output = (await node.log('caddy')).split('\n').map((text) => ({ time: '', flag: 'e', text }));
+    const entries = requestEntriesOf(output).map(({ app, text }) => `${app}: ${text}`);
+    expect(entries.join()).not.toMatch(/hidden|secret/);
     expect(entries).toContainEqual(
       expect.stringMatching(/^open: 192\.0\.2\.2 GET 404 \d+ open\.test \/logged$/),
     );

@@ -1,12 +1,9 @@
-import { z } from 'zod';
-import { SITE_CHECK_USER_AGENT } from '../../../app/definition/checks.ts';
 import { siteHosts } from '../../../app/shared-hosts.ts';
 import { type ClusterView, recordOf } from '../../../cluster/view.ts';
 import type { Container } from '../../../docker/containers.ts';
 import type { Engine } from '../../../docker/engine.ts';
-import type { LogLine } from '../../../docker/log-lines.ts';
 import type { SiteTraffic } from '../../../generated/covey/v1/SiteTraffic.ts';
-import { readJson } from '../../../lib/json.ts';
+import { type AccessEntry, parseAccessLine } from '../../../proxy/caddy/access-log.ts';
 import { wildcardFor } from '../../../render/wildcards.ts';
 import { type OwnedAppName, ownerIn, parseUsageKey, usageKeyOf } from './app-keys.ts';
 import { USAGE_RANGES, type UsageRange } from './ranges.ts';
@@ -58,7 +55,8 @@ export function createTrafficCounter(
   let polledView = view();
 
   /** Returns undefined if the request may have been for an app that has been destroyed since. */
-  function siteKeyOf({ app, host }: LoggedRequest): string | undefined {
+  function siteKeyOf({ app, host: sent }: AccessEntry): string | undefined {
+    const host = siteHostOf(sent);
     const record = recordOf(view(), app);
     const owner = ownerIn(record);
     if (!record || owner !== ownerIn(recordOf(polledView, app) ?? record)) return undefined;
@@ -69,9 +67,9 @@ export function createTrafficCounter(
   }
 
   /** @param weight the number of requests that each logged one represents */
-  function count(key: string, logged: readonly LoggedRequest[], weight: number): void {
-    const counts = { requests: logged.length, errors: logged.filter(({ isError }) => isError).length };
-    const durationsMs = logged.flatMap(({ ms }) => ms ?? []);
+  function count(key: string, logged: readonly AccessEntry[], weight: number): void {
+    const counts = { requests: logged.length, errors: logged.filter(({ status }) => status >= 500).length };
+    const durationsMs = logged.flatMap(({ ms, isStream }) => (isStream ? [] : ms));
     sites.update(key, (metric, before, range) =>
       metric === 'slowMs'
         ? responseTimes.add(key, range, durationsMs, weight)
@@ -92,7 +90,10 @@ export function createTrafficCounter(
     const first = Date.parse(fresh[0]?.time ?? '');
     const isTruncated = lines.length >= MAX_LINES_PER_POLL && first > from;
     const weight = isTruncated ? (polledAt - from) / Math.max(1, polledAt - first) : 1;
-    const requests = fresh.flatMap((line) => parseAccessLine(line) ?? []);
+    // Docker splits a line that is longer than 16 KB, and the parts are not counted.
+    const requests = fresh
+      .flatMap(({ line }) => parseAccessLine(line.toString()) ?? [])
+      .filter(({ isCheck }) => !isCheck);
     for (const [key, logged] of Map.groupBy(requests, siteKeyOf)) if (key) count(key, logged, weight);
     responseTimes.retain(sites.entries);
     polls.recordPeaks(POLLS_KEY, { idle: 0 });
@@ -123,40 +124,5 @@ export function createTrafficCounter(
 /** The limit of DNS. A client can send a longer host to a site that accepts any. */
 const MAX_HOST_LENGTH = 253;
 
-interface LoggedRequest {
-  app: string;
-  host: string;
-  /** The response time. Undefined for a stream. */
-  ms: number | undefined;
-  isError: boolean;
-}
-
-/** A request in Caddy's access log. */
-const accessLogSchema = z.object({
-  logger: z.string().startsWith('http.log.access.'),
-  request: z.object({ host: z.string() }),
-  duration: z.number(),
-  status: z.number(),
-  resp_headers: z.object({ 'Content-Type': z.array(z.string()).optional() }).optional(),
-});
-
-/** Parses a line of an app's access log. Returns undefined for any other output of Caddy. */
-function parseAccessLine({ line }: LogLine): LoggedRequest | undefined {
-  const text = line.toString('utf8');
-  if (!text.includes('"http.log.access.')) return undefined;
-  if (text.includes(`"User-Agent":["${SITE_CHECK_USER_AGENT}"]`)) return undefined;
-  // Docker splits a line that is longer than 16 KB, and the parts are not valid JSON.
-  const data = readJson(text, accessLogSchema);
-  if (data === undefined) return undefined;
-  const { logger, request, duration, status, resp_headers: headers } = data;
-  // An app's additional logs are named `APP/NAME`.
-  const [app = ''] = logger.slice('http.log.access.'.length).split('/');
-  // A stream lasts as long as the client wants, so its duration is not a response time.
-  const isStream = status === 101 || headers?.['Content-Type']?.[0]?.startsWith('text/event-stream');
-  return {
-    app,
-    host: request.host.toLowerCase().replace(/:\d+$/, '').slice(0, MAX_HOST_LENGTH),
-    ms: isStream ? undefined : duration * 1_000,
-    isError: status >= 500,
-  };
-}
+const siteHostOf = (host: string): string =>
+  host.toLowerCase().replace(/:\d+$/, '').slice(0, MAX_HOST_LENGTH);

@@ -1,13 +1,15 @@
 // Docker's log files go through the collector into the archive, and are searched there.
+
 import { randomBytes } from 'node:crypto';
-import { appendFile, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { aptInstall } from '../../../../lab/host/apt.ts';
 import { type LogArchive, openLogArchive } from '../../../../src/handlers/logs/archive.ts';
 import { type LogCollector, openLogCollector } from '../../../../src/handlers/logs/collector.ts';
 import { entryTimeOf } from '../../../../src/handlers/logs/entries.ts';
-import { nodeSearchLogsHandler } from '../../../../src/handlers/logs/node-search.ts';
+import { nodeRequestsHandler, nodeSearchLogsHandler } from '../../../../src/handlers/logs/node-search.ts';
 import { DAY_MS } from '../../../../src/lib/durations.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 
@@ -35,13 +37,13 @@ const openCollector = () =>
     archive,
     stateFile: join(root, 'positions.json'),
     containersDirectory: join(root, 'containers'),
-    requestLog: join(root, 'requests/requests.log'),
+    caddyContainer: 'covey-caddy',
     containers: () =>
       containerIds.map((id) => ({
         id,
-        name: SOURCE.container,
+        name: id === 'caddy' ? 'covey-caddy' : SOURCE.container,
         service: 'web',
-        project: 'shop',
+        project: id === 'caddy' ? 'covey' : 'shop',
         startedAt: new Date(START),
       })) as never,
     apps: () => [shop],
@@ -61,6 +63,7 @@ async function search(request = {}, app = shop): Promise<string[]> {
   return Array.fromAsync(events, ({ line, warning }) => warning ?? String(line?.line));
 }
 
+beforeAll(() => aptInstall(['zstd']));
 beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), 'covey-logs-'));
   archive = openLogArchive(join(root, 'logs'));
@@ -134,4 +137,58 @@ it('takes space from the largest log first, reports the gap, and deletes lines a
   ]);
   await archive.sweep([shop, quiet], 50_000, START + 15 * DAY_MS);
   expect([await search(), await search({}, quiet)]).toEqual([[], []]);
+});
+
+it('returns the last matches from several files, and reports a file that is damaged', async () => {
+  for (const minute of [0, 1, 2]) {
+    await write(
+      'a',
+      ['error', 'fine', 'error']
+        .map((text, at) => dockerLine(`${text} ${minute}.${at}`, minute + at / 10))
+        .join(''),
+    );
+    await search();
+  }
+  expect(await search({ pattern: 'error', tail: 3 })).toEqual(['error 1.2', 'error 2.0', 'error 2.2']);
+  await writeFile((await archive.list(shop))[1]?.path ?? '', 'not zstd');
+  expect(await search({ pattern: 'fine' })).toEqual([
+    expect.stringContaining('Lines of shop-web-1 may be missing on n1: zstd'),
+    'fine 0.1',
+    'fine 2.1',
+  ]);
+});
+
+it("archives the requests in Caddy's output without their queries, also if Docker has split a line", async () => {
+  const access = (uri: string, app = 'shop') =>
+    JSON.stringify({
+      logger: `http.log.access.${app}`,
+      request: {
+        client_ip: '192.0.2.7',
+        method: 'GET',
+        host: 'shop.lab',
+        uri,
+        headers: { Big: ['x'.repeat(99)] },
+      },
+      status: 200,
+      duration: 0.012,
+    });
+  const split = access('/large');
+  const start = JSON.stringify({
+    log: split.slice(0, 90),
+    stream: 'stdout',
+    time: new Date(START).toISOString(),
+  });
+  const others = [split.slice(90), access('/cart?token=secret'), access('/', 'other'), '{"msg":"reloaded"}'];
+  containerIds = ['caddy'];
+  await write('caddy', `${start}\n${others.map(dockerLine).join('')}`);
+  const deps = { node: 'n1', archive, collector, engine: {} as never, findApp: async () => shop };
+  const query = { app: 'shop', since: '', until: '', pattern: '', tail: 10 };
+  const { requests } = await nodeRequestsHandler(deps)(
+    query as never,
+    { signal: AbortSignal.timeout(30_000) } as never,
+  );
+  expect(requests).toMatchObject([
+    { client: '192.0.2.7', path: '/large', durationMs: 12 },
+    { path: '/cart', status: 200 },
+  ]);
 });
