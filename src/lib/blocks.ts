@@ -23,15 +23,8 @@ export const blockLinesOf = (text: string): string[] =>
     .map((line) => line.trim())
     .filter(Boolean);
 
-/** Returns the entries in which the clients are blocked until that time. Those that have ended are dropped. */
-export function withBlocks(
-  entries: readonly string[],
-  clients: readonly string[],
-  until: number,
-  now: number,
-): string[] {
-  const others = entries.map(splitBlock).filter(({ client }) => !clients.includes(client));
-  return [...others, ...clients.map((client) => ({ client, until }))]
-    .filter((block) => block.until > now)
-    .map(formatBlock);
+/** Returns the entries with the changes, each of which replaces its client's block. Those that have ended are dropped. */
+export function withBlocks(entries: readonly string[], changes: readonly string[], now: number): string[] {
+  const byClient = new Map([...entries, ...changes].map(splitBlock).map((block) => [block.client, block]));
+  return [...byClient.values()].filter(({ until }) => until > now).map(formatBlock);
 }

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { DescribeReply__Output as DescribeReply } from '../../src/generated/covey/v1/DescribeReply.ts';
-import { withBlocks } from '../../src/lib/blocks.ts';
+import { formatBlock } from '../../src/lib/blocks.ts';
 import { callApi } from '../api.ts';
 import type { AppDialogProps } from '../app-settings/dialog-slot.tsx';
 import { appTitleOf } from '../format.ts';
@@ -31,17 +31,13 @@ export function BlockDialog({
   isRemoval,
   onClose,
 }: AppDialogProps & { client: string; isRemoval: boolean }) {
-  const { data: entries } = useBlocks(app.name);
   const [hours, setHours] = useState<(typeof DURATIONS)[number][0]>('24');
   const [now] = useState(Date.now);
   const until = hours ? now + Number(hours) * HOUR_MS : Number.POSITIVE_INFINITY;
   const flags = isRemoval ? ['--remove'] : hours ? ['--for', `${hours}h`] : [];
-  const call = entries && {
-    method: 'Up',
-    request: {
-      app: app.name,
-      settings: JSON.stringify({ block: withBlocks(entries, [client], isRemoval ? 0 : until, now) }),
-    },
+  const call = {
+    method: 'Block',
+    request: { app: app.name, entries: [formatBlock({ client, until: isRemoval ? 0 : until })], wait: true },
     command: ['app', 'block', app.name, client, ...flags],
   };
   return (

@@ -1,6 +1,6 @@
 // `covey app block` and `covey cluster block`, which edit the setting `block` of an app or of the cluster.
 import { Command } from 'commander';
-import { blockLinesOf, splitBlock, withBlocks } from '../../lib/blocks.ts';
+import { blockLinesOf, formatBlock, splitBlock, withBlocks } from '../../lib/blocks.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -18,7 +18,7 @@ interface BlockFlags {
 /** The entries of one setting. */
 interface BlockList {
   entries: string[];
-  store(entries: string[]): Promise<unknown>;
+  change(entries: string[]): Promise<unknown>;
 }
 
 function withBlockOptions(command: Command, target: string): Command {
@@ -62,8 +62,7 @@ async function loadAppBlocks(session: CliSession, app: string): Promise<BlockLis
   );
   return {
     entries: apps[0]?.rows.find(({ key }) => key === 'block')?.items ?? [],
-    store: (block) =>
-      runOperationOnPeer(session, clusterMethods.Up, { app, settings: JSON.stringify({ block }) }),
+    change: (entries) => runOperationOnPeer(session, clusterMethods.Block, { app, entries, wait: true }),
   };
 }
 
@@ -71,10 +70,7 @@ async function loadClusterBlocks({ connection, signal }: CliSession): Promise<Bl
   const { settings } = await connection.call(clusterMethods.Config, {}, { signal });
   return {
     entries: blockLinesOf(settings.find(({ key }) => key === 'block')?.value ?? ''),
-    store: (entries) => {
-      const change = entries.length > 0 ? { set: { block: entries.join('\n') } } : { unset: ['block'] };
-      return connection.call(clusterMethods.SetConfig, change, { signal });
-    },
+    change: (block) => connection.call(clusterMethods.SetConfig, { block }, { signal }),
   };
 }
 
@@ -98,8 +94,9 @@ async function changeBlocks(
   const until = flags.remove
     ? 0
     : now + (flags.for === undefined ? Number.POSITIVE_INFINITY : parseInterval(flags.for));
-  const entries = withBlocks(list.entries, clients, until, now);
-  if (clients.length > 0) await list.store(entries);
+  const changes = clients.map((client) => formatBlock({ client, until }));
+  if (changes.length > 0) await list.change(changes);
+  const entries = withBlocks(list.entries, changes, now);
   if (json) printJson({ blocks: entries });
   else
     print(

@@ -6,6 +6,7 @@ import {
   SETTING_SECRET_PREFIX,
 } from '../../app/keys.ts';
 import { clientAddressesOf } from '../../app/protection.ts';
+import { parseBlock } from '../../app/traffic.ts';
 import { loadBaseDomain } from '../../cluster/base-domain.ts';
 import { loadRecords } from '../../cluster/records.ts';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../../config/cluster-keys.ts';
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
 import { updateKey } from '../../consul/update-key.ts';
+import { blockLinesOf, withBlocks } from '../../lib/blocks.ts';
 import { formatSize } from '../../lib/bytes.ts';
 import { HOUR_MS } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -39,6 +41,8 @@ const MAX_DOCUMENT_BYTES = 256 * 1024;
 interface SettingsChange {
   set: Readonly<Record<string, string>>;
   unset: readonly string[];
+  /** Changes to single entries of the setting `block`. */
+  block?: readonly string[];
 }
 
 /** The cluster's settings in Consul. If Consul has lost them, this node's cache takes their place. */
@@ -78,7 +82,7 @@ export function createSettingsStore(deps: {
 
   /** Writes the document together with `others`, and returns the previous document. */
   async function writeDocument(
-    { values, removed, by, others }: ValidatedChange & { by: string; others: readonly KvOp[] },
+    { values, removed, blocks, by, others }: ValidatedChange & { by: string; others: readonly KvOp[] },
     signal: AbortSignal,
   ): Promise<SettingsDocument> {
     const added: SettingsDocument = {};
@@ -97,7 +101,8 @@ export function createSettingsStore(deps: {
         throw new CoveyError('not-found', `The cluster has no setting \`${unknown}\`.`, {
           hint: 'Run `covey cluster config list` to list the settings.',
         });
-      const entries = Object.entries({ ...settings, ...added }).filter(([key]) => !removed.includes(key));
+      const next = withBlockChanges({ ...settings, ...added }, blocks, by);
+      const entries = Object.entries(next).filter(([key]) => !removed.includes(key));
       const value = JSON.stringify(Object.fromEntries(entries), null, 2);
       assertSettingsComplete(entries.map(([key]) => key));
       if (entries.length > MAX_SETTINGS || Buffer.byteLength(value) > MAX_DOCUMENT_BYTES)
@@ -132,7 +137,7 @@ export function createSettingsStore(deps: {
       throw missingSettingSecretError(key);
     },
     change: async (change, by, signal) => {
-      const { values, removed } = await validateChange(change, signal);
+      const { values, removed, blocks } = await validateChange(change, signal);
       const set = [...values.keys()];
       if (insecure && set.some(isSecretSetting))
         throw new CoveyError('refused', 'Secret settings cannot be shared between nodes without TLS.', {
@@ -143,7 +148,7 @@ export function createSettingsStore(deps: {
       const baseDomain = values.get('baseDomain');
       if (baseDomain) others.push({ op: 'set', key: BASE_DOMAIN_KEY, value: baseDomain.text });
       values.delete('baseDomain');
-      const replaced = await writeDocument({ values, removed, by, others }, signal);
+      const replaced = await writeDocument({ values, removed, blocks, by, others }, signal);
       logger.info({ by, set, unset: removed }, 'Changed the cluster settings');
       await removeUnusedSecrets(replaced, signal).catch((thrown) =>
         logger.warn(`Cannot remove the secrets of earlier settings: ${asCoveyError(thrown).message}`),
@@ -155,10 +160,25 @@ export function createSettingsStore(deps: {
 interface ValidatedChange {
   values: Map<string, ValidatedSetting>;
   removed: string[];
+  blocks: string[];
 }
 
-async function validateChange({ set, unset }: SettingsChange, signal: AbortSignal): Promise<ValidatedChange> {
-  const keys = [...Object.keys(set), ...unset].map(parseSettingKey);
+function withBlockChanges(
+  settings: SettingsDocument,
+  changes: readonly string[],
+  by: string,
+): SettingsDocument {
+  if (changes.length === 0) return settings;
+  const { block, ...others } = settings;
+  const value = withBlocks(blockLinesOf(block?.value ?? ''), changes, Date.now()).join('\n');
+  return value === '' ? others : { ...others, block: { value, changed: Date.now(), by } };
+}
+
+async function validateChange(
+  { set, unset, block = [] }: SettingsChange,
+  signal: AbortSignal,
+): Promise<ValidatedChange> {
+  const keys = [...Object.keys(set), ...unset, ...(block.length > 0 ? ['block'] : [])].map(parseSettingKey);
   if (keys.length > MAX_SETTINGS) throw tooLargeError();
   if (keys.length === 0 || new Set(keys).size < keys.length)
     throw new CoveyError('invalid', 'The request changes no setting, or changes one twice.', {
@@ -167,7 +187,7 @@ async function validateChange({ set, unset }: SettingsChange, signal: AbortSigna
   const values = new Map<string, ValidatedSetting>();
   for (const [key, text] of Object.entries(set))
     values.set(parseSettingKey(key), await validateSetting(key, text, signal));
-  return { values, removed: unset.map(parseSettingKey) };
+  return { values, removed: unset.map(parseSettingKey), blocks: block.map(parseBlock) };
 }
 
 /** The sites and ports that use a removed list would reject its clients. Errors: `refused`. */

@@ -29,10 +29,11 @@ const AUDITED_CALLS: {
   BindUser: ({ name }) => ['user bind', name],
   MakeToken: ({ user, deployApp }) => ['token add', user, deployApp && `deploys ${deployApp}`],
   RemoveToken: ({ id }) => ['token remove', id],
-  SetConfig: ({ set, unset }) => [
-    Object.keys(set).length > 0 ? 'config set' : 'config unset',
+  SetConfig: ({ set, unset, block }) => [
+    Object.keys(set).length > 0 ? 'config set' : block.length > 0 ? 'block' : 'config unset',
     ...Object.keys(set),
     ...unset,
+    ...block,
   ],
   BaseDomain: ({ set, remove }) =>
     (set !== '' || remove) && [remove ? 'config unset' : 'config set', 'baseDomain'],

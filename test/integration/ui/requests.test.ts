@@ -41,7 +41,7 @@ test("the archive is searched for a minute in the browser's time zone, and its w
   expect([await findAccessibilityViolations(page), errors]).toEqual([[], []]);
 });
 
-test('a top client is blocked in one step, which keeps the other blocks', async () => {
+test('a top client is blocked in one step', async () => {
   const { page, byRole, click, shows, sent, submit, errors } = await openPage(
     `#/app/${SHOP}/requests`,
     undefined,
@@ -64,6 +64,6 @@ test('a top client is blocked in one step, which keeps the other blocks', async 
   await click('Block 192.0.2.7');
   await byRole('combobox', 'Duration').fill('');
   await submit('Block');
-  expect(sent.Up).toMatchObject({ settings: '{"block":["198.51.100.0/24","192.0.2.7"]}' });
+  expect(sent.Block).toMatchObject({ entries: ['192.0.2.7'] });
   expect(errors).toEqual([]);
 });

@@ -80,7 +80,7 @@ const tenantGeneralCalls = [
 const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Stop', 'Start', 'Restart'],
-  ...['Follow', 'Push', 'Up', 'Settings', 'Rename', 'Link'],
+  ...['Follow', 'Push', 'Up', 'Settings', 'Rename', 'Link', 'Block'],
   ...['Traffic', 'Steps', 'Outdated', 'ScheduleUpdates', 'SiteCertificates', 'Template'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover', 'TestFailover', 'ScheduleFailoverTest'],
   ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],

@@ -34,7 +34,7 @@ const secret = {
 
 test('records the user and the objects of a change, without values, for admins who request them', async () => {
   const { kv, handlers, list } = auditedCluster();
-  await handlers.SetConfig({ set: { 'git.key': 'hunter2' }, unset: [] }, as('admin'));
+  await handlers.SetConfig({ block: [], set: { 'git.key': 'hunter2' }, unset: [] }, as('admin'));
   expect(await list('admin')).toMatchObject([
     { app: '', operation: 'config set', output: 'git.key', by: 'anna', outcome: 'done' },
   ]);
@@ -55,7 +55,7 @@ test('records no read, no rejected call and no call of a tenant', async () => {
 test('drops the oldest entries beyond 128 KiB', async () => {
   const { kv, handlers } = auditedCluster();
   for (let count = 0; count < 350; count += 1)
-    await handlers.SetConfig({ set: {}, unset: [`<${count}>`.padEnd(900, '-')] }, as('admin'));
+    await handlers.SetConfig({ block: [], set: {}, unset: [`<${count}>`.padEnd(900, '-')] }, as('admin'));
   const { value = '' } = kv.entries.get(AUDIT_KEY) ?? {};
   expect([Math.ceil(value.length / 1024), value.includes('<0>'), value.includes('<349>')]).toEqual([
     128,
