@@ -26,6 +26,7 @@ export const STATUS_REASONS = {
   'out-of-processes': error('finding'),
   'crash-loop': error('finding'),
   'store-filled': error('finding'),
+  'disk-filled': error('finding'),
   'disk-limit-exceeded': error('finding'),
   'check-failed': error('finding'),
   'cron-job-failed': error('finding'),

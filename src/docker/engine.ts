@@ -3,6 +3,7 @@ import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { type AttachedContainerApi, createAttachedContainerApi } from './attached-containers.ts';
 import { type Container, listContainers, projectContainerLabels, watchContainers } from './containers.ts';
 import { type ContainerControls, createContainerControls } from './controls.ts';
+import { readProjectDiskUsage } from './disk-usage.ts';
 import {
   callDocker,
   type DockerCallOptions,
@@ -58,6 +59,8 @@ export interface Engine
    * every file to compute this.
    */
   writtenBytes(project: string, options?: DockerCallOptions & { timeoutMs?: number }): Promise<number>;
+  /** Like `writtenBytes`, for all projects and with their local volumes. */
+  diskUsage(options: DockerCallOptions & { timeoutMs: number }): Promise<Map<string, number>>;
   /** Returns the last lines of a container's log, with stdout and stderr combined. */
   logs(id: string, options: DockerCallOptions & { lines: number; since?: Date }): Promise<string>;
   /**
@@ -157,6 +160,14 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
           const listed = await docker.listContainers({ all: true, size: true, filters, abortSignal });
           return listed.reduce((sum, each) => sum + ((each as { SizeRw?: number }).SizeRw ?? 0), 0);
         },
+        options.timeoutMs,
+      ),
+
+    diskUsage: (options) =>
+      call(
+        'report its disk usage',
+        options,
+        (abortSignal) => readProjectDiskUsage(docker, abortSignal),
         options.timeoutMs,
       ),
 

@@ -28,6 +28,7 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
     | 'out-of-processes'
     | 'crash-loop'
     | 'store-filled'
+    | 'disk-filled'
     | 'disk-limit-exceeded'
     | 'cron-job-failed'
     | 'update-failed'

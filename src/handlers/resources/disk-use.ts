@@ -47,6 +47,8 @@ export function createDiskUse(now: () => number = () => performance.now()): Disk
   /** For each app, its sizes of the last hour, each with the time until which it was current. */
   const sizes = new Map<string, { until: number; bytes: number }[]>();
   const overruns = new Set<string>();
+  /** The next size of these apps has the writes from before their stop, so it must not stop them again. */
+  const stopped = new Set<string>();
 
   function isAboutToFill(): boolean {
     const [first, last] = [spaces[0], spaces.at(-1)];
@@ -78,7 +80,8 @@ export function createDiskUse(now: () => number = () => performance.now()): Disk
       for (const { app, bytes, limit = Number.POSITIVE_INFINITY } of current) {
         const earlier = (sizes.get(app) ?? []).filter(({ until }) => at - until < HOUR_MS);
         const previous = earlier.at(-1)?.bytes ?? bytes;
-        if (bytes > limit && bytes > previous) overruns.add(app);
+        const isFromBeforeStop = bytes !== previous && stopped.delete(app);
+        if (bytes > limit && bytes > previous && !isFromBeforeStop) overruns.add(app);
         sizes.set(app, [...(bytes === previous ? earlier.slice(0, -1) : earlier), { until: at, bytes }]);
       }
     },
@@ -90,6 +93,7 @@ export function createDiskUse(now: () => number = () => performance.now()): Disk
     takeOverruns() {
       const taken = [...overruns];
       overruns.clear();
+      for (const app of taken) stopped.add(app);
       return taken;
     },
     findings() {

@@ -1,13 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../app/identity.ts';
 import { recordOf } from '../../cluster/view.ts';
+import { DOCKER_CONTAINERS_DIR } from '../../docker/disk-usage.ts';
 import { type AppFinding, combineAppFindings, defineChecks } from '../../lib/check.ts';
+import { MINUTE_MS } from '../../lib/durations.ts';
+import { ifExists } from '../../lib/files.ts';
 import { poll } from '../../lib/retry.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import { publishedFactsOf } from '../../observed/node-facts.ts';
 import { readStoreSpace } from '../../volumes/free-space.ts';
 import type { Core, Feature } from '../feature.ts';
 import { type AppData, createDiskUse, type DiskUse, diskLimitOf } from './disk-use.ts';
+import { createDockerDiskUse } from './docker-disk.ts';
 import { createIncidents } from './incidents.ts';
 import { type AppUsage, appContainersOf, createResourceMeter, NO_SAMPLE, usageByApp } from './meter.ts';
 
@@ -38,7 +42,16 @@ export function resourcesFeature(core: Core, cgroups = '/run/cgroup'): Resources
   let reported = '[]';
 
   const containers = () => appContainersOf(watched.containers.get(), watched.view.get());
-  const findings = (): AppFinding[] => [...incidents.findings(containers()), ...disk.findings()];
+  const dockerDisk = createDockerDiskUse({
+    readSpace: () => ifExists(readStoreSpace(DOCKER_CONTAINERS_DIR)),
+    readUsage: (signal) => docker.diskUsage({ signal, timeoutMs: 5 * MINUTE_MS }),
+    apps: () => containers().map(({ app }) => app),
+  });
+  const findings = (): AppFinding[] => [
+    ...incidents.findings(containers()),
+    ...disk.findings(),
+    ...dockerDisk.findings(),
+  ];
 
   function limitOf(app: string): number | undefined {
     const record = recordOf(watched.view.get(), app);
@@ -87,6 +100,7 @@ export function resourcesFeature(core: Core, cgroups = '/run/cgroup'): Resources
     findingChanges,
     tasks: {
       'resource usage': repeat('Cannot measure the apps', SAMPLE_INTERVAL_MS, takeSample),
+      'Docker disk usage': repeat("Cannot measure Docker's disk", SAMPLE_INTERVAL_MS, dockerDisk.measure),
       'disk limits': repeat('Cannot enforce a disk limit', SAMPLE_INTERVAL_MS, stopOverruns),
       'container exits': repeat(
         'Cannot watch the exits of containers',

@@ -83,6 +83,7 @@ describe('containers', () => {
     const written = () => engine.writtenBytes(project);
     await expect.poll(written, { timeout: 30_000 }).toBeGreaterThanOrEqual(size);
     expect(await written()).toBeLessThan(3 * size);
+    expect((await engine.diskUsage({ timeoutMs: 100_000 })).get(project)).toBeGreaterThanOrEqual(size);
   });
 
   it('are restartable or not according to the restart policy that was set', async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createDiskUse } from '../../../../src/handlers/resources/disk-use.ts';
+import { createDockerDiskUse } from '../../../../src/handlers/resources/docker-disk.ts';
 import { createIncidents } from '../../../../src/handlers/resources/incidents.ts';
 import { GIB } from '../../../../src/lib/bytes.ts';
 
@@ -63,6 +64,30 @@ describe('the volume store', () => {
       note(19, size, 2);
       return disk.takeOverruns();
     };
-    expect([1, 2, 4, 4, 3, 3.5].map(overrunsAt)).toEqual([[], [], ['growing'], [], [], ['growing']]);
+    expect([1, 2, 4, 4.1, 3, 3.5].map(overrunsAt)).toEqual([[], [], ['growing'], [], [], ['growing']]);
   });
+});
+
+it("names the app with the most files on Docker's disk, and scans only while that disk is nearly full", async () => {
+  const state = { free: 50, scans: 0, blog: 30 };
+  const disk = createDockerDiskUse(
+    {
+      readSpace: async () => ({ size: 100 * GIB, free: state.free * GIB }),
+      readUsage: async () => {
+        state.scans += 1;
+        return new Map(Object.entries({ shop: GIB, blog: state.blog * GIB, foreign: 60 * GIB }));
+      },
+      apps: () => ['shop', 'blog'],
+    },
+    () => 0,
+  );
+  const namedAfter = async (change: object) => {
+    Object.assign(state, change);
+    await disk.measure(AbortSignal.timeout(1_000));
+    return disk.findings().map(({ app }) => app);
+  };
+  expect([await namedAfter({}), state.scans]).toEqual([[], 0]);
+  expect(await namedAfter({ free: 4 })).toEqual(['blog']);
+  expect(await namedAfter({ free: 34 })).toEqual([]);
+  expect(await namedAfter({ free: 4, blog: 0 })).toEqual([]);
 });
