@@ -56,7 +56,7 @@ const LEASE_READ_TIMEOUT_MS = 2_000;
 const RENEWAL_CHANCE_MS = 10_000;
 
 /** Starting an app is a heavy load, but an app that waits for its database must not delay all others. */
-const MAX_CONCURRENT_FAILOVERS = 8;
+const MAX_CONCURRENT_FAILOVERS = 16;
 
 export interface FailoverDeps extends Pick<ClusterContext, 'node' | 'memory'> {
   kv: Pick<Kv, 'get' | 'watch'>;

@@ -50,6 +50,12 @@ test.each<[string, Differences, Partial<typeof request>, string[]]>([
     {},
     ['n1', 'n3'],
   ],
+  [
+    "one master's apps have their replicas on different nodes",
+    { n2: { standbyApps: new Map([['n1', 1]]), slaves: 1 }, n3: { slaves: 5 } },
+    { master: 'n1' },
+    ['n1', 'n3'],
+  ],
   ['fewer apps win', { n1: { masters: 1 }, n2: { slaves: 1 } }, {}, ['n3', 'n1']],
   ['an excluded node is skipped', { n1: { exclusion: 'is a witness' } }, {}, ['n2', 'n3']],
   [
