@@ -32,6 +32,10 @@ export interface ScheduledJob {
 }
 
 export interface JobKind {
+  /** Names a job that keeps failing in the status. */
+  name: string;
+  /** True if the feature reports the failures of these jobs with a problem of its own. */
+  hasOwnProblem?: boolean;
   /** The log message for a failed job. The cause is appended. */
   failure: string;
   concurrency: number;

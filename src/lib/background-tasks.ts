@@ -33,10 +33,13 @@ export interface BackgroundTasks {
   check: Check;
 }
 
-const currentTask = new AsyncLocalStorage<() => LoopHealth>();
+const currentTask = new AsyncLocalStorage<(name?: string) => LoopHealth>();
 
-/** Returns undefined outside of a background task. */
-export const openLoopHealth = (): LoopHealth | undefined => currentTask.getStore()?.();
+/**
+ * Returns undefined outside of a background task.
+ * @param name replaces the name of the task in the status
+ */
+export const openLoopHealth = (name?: string): LoopHealth | undefined => currentTask.getStore()?.(name);
 
 /** @param isClusterHealthy most tasks fail without Consul, which has its own problem in the status */
 export function createBackgroundTasks(
@@ -77,7 +80,7 @@ export function createBackgroundTasks(
   }
 
   return {
-    run: (name, work) => currentTask.run(() => healthOf(name), work),
+    run: (name, work) => currentTask.run((own = name) => healthOf(own), work),
     restarted: (task, { message }) => note(task, { task, message, expiresAt: now() + RECOVERY_MS }),
     check: { name: 'background tasks', hint, run: check },
   };

@@ -2,7 +2,8 @@ import { lockKey } from '../app/keys.ts';
 import type { ClusterView } from '../cluster/view.ts';
 import type { Kv } from '../consul/kv.ts';
 import type { JobKind, ScheduledJob } from '../handlers/job.ts';
-import { asCoveyError } from '../lib/errors.ts';
+import { type LoopHealth, openLoopHealth } from '../lib/background-tasks.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
@@ -38,6 +39,8 @@ export async function runScheduler(
   const jobsByKind = new Map<JobKind, readonly ScheduledJob[]>();
   const backOff = createBackoffTracker();
   const logFilter = createLogFilter();
+  /** The jobs whose last run has failed. */
+  const failing = new Map<string, { kind: JobKind; health: LoopHealth | undefined }>();
   /** Increases when a volume appears or disappears. */
   let revision = 0;
   /** The keys of the held locks, or undefined while Consul is unavailable. */
@@ -57,6 +60,19 @@ export async function runScheduler(
     if (logFilter.isNew(text, key)) logger.warn(fields, text);
   }
 
+  function noteFailure(kind: JobKind, job: ScheduledJob, error: CoveyError): void {
+    const key = keyOf(kind, job);
+    warnOnce(key, job.subject, `${kind.failure}: ${error.message}`);
+    if (kind.hasOwnProblem) return;
+    const name = job.subject.app ? `${kind.name} of ${job.subject.app}` : kind.name;
+    failing.getOrInsertComputed(key, () => ({ kind, health: openLoopHealth(name) })).health?.failed(error);
+  }
+
+  function forgetFailure(key: string): void {
+    failing.get(key)?.health?.succeeded();
+    failing.delete(key);
+  }
+
   function startJob(kind: JobKind, job: ScheduledJob): void {
     const key = keyOf(kind, job);
     const stop = new AbortController();
@@ -68,10 +84,11 @@ export async function runScheduler(
         if (outcome === 'done') backOff.succeeded(key, version);
         else backOff.failed(key, version, outcome === 'soon' ? { first, longest: first } : job.retry);
         logFilter.clear(key);
+        forgetFailure(key);
       } catch (thrown) {
         if (signal.aborted || stop.signal.aborted) return;
         backOff.failed(key, version, job.retry);
-        warnOnce(key, job.subject, `${kind.failure}: ${asCoveyError(thrown).message}`);
+        noteFailure(kind, job, asCoveyError(thrown));
       }
     };
     const done = work().finally(() => {
@@ -114,6 +131,7 @@ export async function runScheduler(
       const keys = new Set(jobs.map((job) => keyOf(kind, job)));
       for (const [key, entry] of running)
         if (entry.kind === kind && !entry.job.runsToCompletion && !keys.has(key)) entry.stop.abort();
+      for (const [key, entry] of failing) if (entry.kind === kind && !keys.has(key)) forgetFailure(key);
       next = Math.min(next, startDueJobs(kind, jobs));
     }
     return next;
@@ -167,6 +185,7 @@ export async function runScheduler(
     await Promise.all(all.map((each) => each(until)));
   } finally {
     finished.abort();
+    for (const key of failing.keys()) forgetFailure(key);
     for (const { stop } of running.values()) stop.abort();
     await Promise.allSettled([...running.values()].map(({ done }) => done));
   }

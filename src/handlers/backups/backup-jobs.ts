@@ -46,6 +46,8 @@ export function clusterBackupJobs(deps: {
   }
 
   return {
+    name: 'Consul backup',
+    hasOwnProblem: true,
     failure: "Cannot back up Consul's data",
     concurrency: 1,
     jobs: () => {
@@ -80,6 +82,8 @@ export function backupUpkeepJobs(deps: {
   let version = 0;
 
   return {
+    name: 'backup store upkeep',
+    hasOwnProblem: true,
     failure: 'Cannot check or prune the backup repository',
     concurrency: 1,
     changes: deps.backupState.changes,
@@ -144,6 +148,8 @@ export function backupJobs(deps: {
   }
 
   return {
+    name: 'app backup',
+    hasOwnProblem: true,
     failure: 'Cannot back up the app',
     concurrency: 1,
     jobs: (view) => {

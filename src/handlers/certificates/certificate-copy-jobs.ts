@@ -63,6 +63,7 @@ export function certificateCopyJobs({
   }
 
   return {
+    name: 'certificate copy',
     failure: "Cannot copy the app's certificates from its master",
     concurrency: 1,
     jobs: (view) =>

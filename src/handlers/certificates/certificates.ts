@@ -132,6 +132,7 @@ export function outageCertificateJobs(deps: {
   }
 
   return {
+    name: 'certificate cache',
     failure: "Cannot cache another node's certificates for the maintenance page",
     concurrency: 1,
     jobs: (view) => {

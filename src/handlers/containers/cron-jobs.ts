@@ -217,6 +217,8 @@ export function cronJobs(deps: CronJobDeps): JobKind & { checks: Check[] } {
   );
 
   return {
+    name: 'cron job',
+    hasOwnProblem: true,
     failure: 'Cannot run a scheduled job',
     // With a limit, the slow cron jobs of one app would delay those of all other apps.
     concurrency: Number.POSITIVE_INFINITY,

@@ -24,6 +24,7 @@ export function replicaComparisonJobs(deps: CompareDeps & { states: () => Failov
   /** When the comparisons here have finished. This bridges the delay until Consul reports them. */
   const finishedAt = new Map<string, number>();
   return {
+    name: 'replica comparison',
     failure: 'Cannot compare the replica with its master',
     concurrency: 1,
     jobs: (view) =>

@@ -55,6 +55,7 @@ export async function runEarlyMoves(deps: EarlyMoveDeps, signal: AbortSignal): P
         { signal, caller },
       ))
         if (warning) logger.warn({ app: name }, warning);
+      retryTimes.delete(name);
     } catch (thrown) {
       logger.error({ app: name }, `Cannot move the app to ${slave}: ${asCoveyError(thrown).message}`);
     }

@@ -109,6 +109,8 @@ export function replicaRepairJobs(deps: CompareDeps & { states: () => FailoverTe
   }
 
   return {
+    name: 'replica repair',
+    hasOwnProblem: true,
     failure: 'Cannot repair the replica',
     concurrency: 1,
     jobs: (view) => {

@@ -36,6 +36,8 @@ export function failoverTestJobs(deps: {
   });
   const ownApps = createAppFilter(({ record }) => record.master === deps.node && record.slave);
   return {
+    name: 'failover test',
+    hasOwnProblem: true,
     failure: 'The scheduled failover test failed',
     concurrency: 1,
     jobs: (view) =>

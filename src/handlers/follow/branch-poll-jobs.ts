@@ -240,6 +240,8 @@ export function branchPollJobs(deps: {
   }
 
   return {
+    name: 'branch poll',
+    hasOwnProblem: true,
     failure: 'Cannot check the branch for new commits to deploy',
     // A slow build must not delay all other apps.
     concurrency: 3,

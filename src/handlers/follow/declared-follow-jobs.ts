@@ -16,6 +16,7 @@ export function declaredFollowJobs(deps: {
   /** For each app, the ID of the last deploy whose setting was applied. */
   const applied = new Map<string, string>();
   return {
+    name: 'declared follow',
     failure: 'Cannot apply the `follow` setting of the compose file',
     concurrency: 3,
     jobs: (view) =>

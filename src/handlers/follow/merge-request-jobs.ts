@@ -149,6 +149,8 @@ export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
   }
 
   return {
+    name: 'merge request preview',
+    hasOwnProblem: true,
     failure: 'Cannot deploy the preview of a merge request',
     // A slow build must not delay the previews of other apps.
     concurrency: 2,

@@ -108,6 +108,8 @@ export function imageAgeJobs(node: string, check: CheckLocalImages): JobKind {
     ({ record }) => record.master === node && updateScheduleOf(record)?.minAgeMs,
   );
   return {
+    name: 'image age check',
+    hasOwnProblem: true,
     failure: 'Cannot check the age of newer images',
     concurrency: 1,
     jobs: (view) =>

@@ -24,6 +24,7 @@ const clientsToMigrate = createNodeFilter(
  */
 export function linkMigrationJobs(deps: EngineContext): JobKind {
   return {
+    name: 'link target identity',
     failure: "Cannot store the identity of a link's target",
     concurrency: 3,
     jobs: (view) =>

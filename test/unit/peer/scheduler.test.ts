@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../../src/cluster/view.ts';
 import type { JobKind, ScheduledJob } from '../../../src/handlers/job.ts';
+import { createBackgroundTasks } from '../../../src/lib/background-tasks.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { startSchedule } from '../../support/schedule.ts';
@@ -13,6 +14,7 @@ const retry = { first: 20, longest: 20 };
 function setUp(concurrency = 2, locked: string[] = []) {
   const state = { jobs: [] as ScheduledJob[], looks: 0 };
   const kind: JobKind = {
+    name: 'cleanup',
     failure: 'Not done',
     concurrency,
     jobs: () => {
@@ -55,6 +57,24 @@ function blockingJob(key: string, every = 1e9) {
 }
 
 describe('the scheduler', () => {
+  it('makes a job that keeps failing a problem, until the job is no longer listed', async () => {
+    let minutes = 0;
+    const tasks = createBackgroundTasks(
+      () => true,
+      () => minutes * 60_000,
+    );
+    const { change } = await tasks.run('scheduler', async () => setUp());
+    const run = async () => {
+      minutes += 1;
+      throw new CoveyError('failed', 'The disk is read-only.');
+    };
+    const found = async () => (await tasks.check.run(AbortSignal.timeout(1_000))).found;
+    change([{ key: 'a', subject: { app: 'shop' }, waitsForLock: false, retry, due: 0, run }]);
+    await expect.poll(found).toBe('the task "cleanup of shop" keeps failing: The disk is read-only');
+    change([]);
+    await expect.poll(found).toBe('no task keeps failing');
+  });
+
   it('runs a job each time it is due, and not earlier', async () => {
     const { change } = setUp();
     const startedAt = performance.now();

@@ -29,6 +29,8 @@ export function verificationJobs(deps: {
     retriesErrors: false,
   });
   return {
+    name: 'backup verification',
+    hasOwnProblem: true,
     failure: 'Cannot verify the newest backup',
     concurrency: 1,
     jobs: (view) => {

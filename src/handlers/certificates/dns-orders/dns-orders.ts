@@ -153,6 +153,8 @@ export function createDnsOrders(
     isAvailable: (host) => ownSites.has(host) && states.get(host)?.state.failure === undefined,
     issuedAt: (host) => states.get(host)?.state.issued.at(-1)?.at,
     jobKind: {
+      name: 'DNS challenge',
+      hasOwnProblem: true,
       failure: 'Cannot check the certificate of a DNS challenge',
       // Orders share lego's directory.
       concurrency: 1,

@@ -163,6 +163,8 @@ export function replicaRebuildJobs(
   }
 
   return {
+    name: 'replica rebuild',
+    hasOwnProblem: true,
     failure: 'Cannot create a new replica',
     concurrency,
     changes: cluster.changes,

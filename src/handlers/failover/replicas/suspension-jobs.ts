@@ -47,6 +47,7 @@ export function failoverSuspensionJobs(
   }
 
   return {
+    name: 'failover suspension',
     failure: "Cannot adapt the app's automatic failover to the size of the cluster",
     concurrency: 1,
     changes: cluster.changes,

@@ -15,6 +15,7 @@ export function linkedCopyRemovalJobs(
   const { node, kv } = deps;
   const ownCopies = createAppFilter(({ record }) => record.trial?.serves && record.master === node);
   return {
+    name: 'linked copy removal',
     failure: 'Cannot remove the copy of a linked app',
     concurrency: 1,
     jobs: (view) =>

@@ -71,6 +71,7 @@ export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
   const ownPreviews = createAppFilter(({ record }) => record.trial && record.master === node);
 
   return {
+    name: 'preview removal',
     failure: 'Cannot remove the preview',
     concurrency: 1,
     changes: follows.changes,

@@ -213,6 +213,7 @@ export function createPushedCommits(
       },
     }),
     jobKind: {
+      name: 'pushed commit sync',
       failure: "Cannot sync this node's copy of the pushed commits",
       concurrency: 3,
       changes: async function* (signal) {

@@ -118,6 +118,8 @@ export function historyJobs(deps: HistoryJobDeps): JobKind & { check: Check } {
   }
 
   return {
+    name: 'history copy',
+    hasOwnProblem: true,
     failure: "Cannot fetch the app's earlier snapshots",
     concurrency: 2,
     async *changes(signal) {

@@ -65,6 +65,7 @@ export function interimPurgeJobs(
   }
 
   return {
+    name: 'interim purge',
     failure: 'Cannot purge snapshots between the daily purges',
     concurrency: 1,
     jobs: (view) => {

@@ -94,6 +94,7 @@ export function purgeJobs({
   };
 
   return {
+    name: 'snapshot purge',
     failure: 'Cannot purge snapshots',
     concurrency: 1,
     jobs: async (view) => {

@@ -41,14 +41,24 @@ export interface EarlyRounds extends Required<Pick<JobKind, 'changes'>> {
 const CONCURRENT_INCREMENTS = 8;
 
 /** More parallel transfers would only slow each other down. */
-const SINGLE_VOLUME_QUEUE = { failure: 'Cannot replicate the volume', concurrency: 2 };
+const SINGLE_VOLUME_QUEUE = {
+  name: 'volume replication',
+  hasOwnProblem: true,
+  failure: 'Cannot replicate the volume',
+  concurrency: 2,
+};
 
 /** Short intervals have their own slots, so that they never wait for the many other volumes. */
 const QUEUES = {
   frequent: SINGLE_VOLUME_QUEUE,
   infrequent: SINGLE_VOLUME_QUEUE,
   // Initial copies take long, and must leave room for the short rounds of other apps.
-  sets: { failure: "Cannot replicate the app's volumes", concurrency: 8 },
+  sets: {
+    name: 'set replication',
+    hasOwnProblem: true,
+    failure: "Cannot replicate the app's volumes",
+    concurrency: 8,
+  },
 };
 
 function queueOf({ isSet, every }: ReplicationGroup): keyof typeof QUEUES {
@@ -272,6 +282,7 @@ export function replicationJobs(deps: ReplicationJobDeps, queue: keyof typeof QU
 export function replicationPermissionJobs({ node, gate }: { node: string; gate: ReplicationGate }): JobKind {
   const gatedApps = createAppFilter(({ record }) => record.master === node && record.slave);
   return {
+    name: 'replication without Consul',
     failure: 'Cannot check whether the app may be replicated without Consul',
     concurrency: 1,
     jobs: (view) =>

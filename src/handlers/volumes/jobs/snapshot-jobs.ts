@@ -70,6 +70,7 @@ export function snapshotJobs({ node, store, snapshot, sets, logger }: SnapshotJo
   }
 
   return {
+    name: 'scheduled snapshot',
     failure: 'Cannot create a scheduled snapshot',
     // Each snapshot starts with a disk sync, so more of them would only wait for each other.
     concurrency: 2,
