@@ -74,6 +74,8 @@ export const FRENCH_OVERVIEW: Readonly<Record<string, string>> = {
   'since {}': 'depuis {}',
   '{} or earlier': '{} ou avant',
   'Show the logs': 'Voir les journaux',
+  'Logs at {}': 'Journaux à {}',
+  'Requests at {}': 'Requêtes à {}',
   'Show the settings': 'Voir les paramètres',
   'Show the domains': 'Voir les domaines',
   'Show the data': 'Voir les données',

@@ -1,5 +1,6 @@
 import { Search } from 'lucide';
 import { useState } from 'preact/hooks';
+import { MINUTE_MS } from '../../src/lib/durations.ts';
 import { t } from '../i18n.ts';
 import { Button } from '../ui/button.tsx';
 import { Field, TextField } from '../ui/fields.tsx';
@@ -14,10 +15,33 @@ export interface LogSearch {
 /** Returns the minute of a `datetime-local` input in UTC. */
 const toUtcMinute = (local: string): string => local && `${new Date(local).toISOString().slice(0, 16)}Z`;
 
+const toLocalMinute = (utc: string): string => {
+  const at = new Date(utc);
+  return utc && new Date(at.getTime() - at.getTimezoneOffset() * MINUTE_MS).toISOString().slice(0, 16);
+};
+
+/** A problem is noticed up to a minute after its cause, and a crash loop only at the third crash. */
+const MINUTES_AROUND = { before: 5, after: 1 };
+
+/** Returns the search for the minutes around a URL segment with Unix milliseconds. Any other text selects no period. */
+export function searchAround(segment: string): LogSearch {
+  const minuteAt = (minutes: number) =>
+    /^\d{13}$/.test(segment)
+      ? `${new Date(Number(segment) + minutes * MINUTE_MS).toISOString().slice(0, 16)}Z`
+      : '';
+  return { since: minuteAt(-MINUTES_AROUND.before), until: minuteAt(MINUTES_AROUND.after), pattern: '' };
+}
+
 /** Asks for a period in the browser's time zone, and for a pattern. */
-export function LogSearchForm({ onSearch }: { onSearch: (search: LogSearch) => void }) {
-  const [since, setSince] = useState('');
-  const [until, setUntil] = useState('');
+export function LogSearchForm({
+  initial,
+  onSearch,
+}: {
+  initial: LogSearch;
+  onSearch: (search: LogSearch) => void;
+}) {
+  const [since, setSince] = useState(toLocalMinute(initial.since));
+  const [until, setUntil] = useState(toLocalMinute(initial.until));
   const [pattern, setPattern] = useState('');
   const submit = (event: Event) => {
     event.preventDefault();

@@ -12,7 +12,7 @@ import { Empty, Loading } from '../ui/states.tsx';
 import { searchPatternOf } from './ansi.ts';
 import type { LogContents, LogLine } from './buffer.ts';
 import { LogLines } from './lines.tsx';
-import { type LogSearch, LogSearchForm } from './search-form.tsx';
+import { LogSearchForm, searchAround } from './search-form.tsx';
 import { type LogSelection, type LogState, useLog } from './use-log.ts';
 
 const SOURCES = [
@@ -22,14 +22,12 @@ const SOURCES = [
   ['FAILED', t('Last failed release')],
 ] as const;
 
-const WHOLE_ARCHIVE: LogSearch = { since: '', until: '', pattern: '' };
-
-/** The tab `#/app/APP/logs[/SERVICE]`. */
-export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
-  const [source, setSource] = useState<LogSelection['source']>('live');
+/** The tab `#/app/APP/logs[/SERVICE[/TIME]]`. With a time, it starts with the archive around it. */
+export function LogsTab({ app, details, path: [service = '', time = ''] }: AppTabProps) {
+  const [source, setSource] = useState<LogSelection['source']>(time ? 'archive' : 'live');
   const [node, setNode] = useState('');
   const [query, setQuery] = useState('');
-  const [archiveSearch, setArchiveSearch] = useState(WHOLE_ARCHIVE);
+  const [archiveSearch, setArchiveSearch] = useState(searchAround(time));
   const selection = { app: app.name, service, node, source, search: archiveSearch };
   const log = useLog(selection);
   const { shown, reason, freeze } = useFrozenLog(log, JSON.stringify(selection));
@@ -52,7 +50,7 @@ export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
           label={t('Service')}
           value={service}
           options={[['', t('All services')], ...services]}
-          onChange={(name) => location.assign(appLinkOf(app.name, 'logs', name))}
+          onChange={(name) => location.assign(appLinkOf(app.name, 'logs', name, time))}
         />
         <SelectField
           isLabelHidden
@@ -61,7 +59,7 @@ export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
           options={SOURCES}
           onChange={(next) => {
             setSource(next);
-            setArchiveSearch(WHOLE_ARCHIVE);
+            setArchiveSearch(searchAround(time));
           }}
         />
         {isLive && otherNodes.length > 0 && (
@@ -85,7 +83,7 @@ export function LogsTab({ app, details, path: [service = ''] }: AppTabProps) {
           onClick={() => downloadLog(selection, lines)}
         />
       </div>
-      {source === 'archive' && <LogSearchForm onSearch={setArchiveSearch} />}
+      {source === 'archive' && <LogSearchForm initial={archiveSearch} onSearch={setArchiveSearch} />}
       {!missing && <ErrorAlert error={log.error} isNested />}
       {log.warnings.map((warning) => (
         <Alert key={warning} tone="warn" title={warning} />

@@ -10,7 +10,7 @@ import { Button, LinkButton } from '../ui/button.tsx';
 import { Collapsible } from '../ui/collapsible.tsx';
 import type { Tone } from '../ui/tone.ts';
 import { type ListedProblem, listProblems } from './listed.ts';
-import { pageOfProblem, remedyOf, snapshotsOfNotice } from './remedies.ts';
+import { pageOfProblem, pagesAtStartOf, remedyOf, snapshotsOfNotice } from './remedies.ts';
 import { ProblemFix, ProblemMessage } from './text.tsx';
 
 /**
@@ -100,7 +100,9 @@ function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { ent
       <ProblemMessage text={text} problem={problem} linksApp={hasApp} /> <small>{describeTimes(times)}</small>
     </>
   );
-  if (!problem || times.until) return <Alert tone={tone} title={title} />;
+  const earlier = problem && hasApp ? pagesAtStartOf(problem, times.since ?? 0).map(linkButtonOf) : [];
+  if (!problem || times.until)
+    return <Alert tone={tone} title={title} actions={earlier.length > 0 && earlier} />;
   const remedy = canAct && remedyOf(problem, cluster);
   const snapshots = canAct && snapshotsOfNotice(problem);
   const page = pageOfProblem({
@@ -110,11 +112,8 @@ function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { ent
   });
   const actions = (
     <>
-      {page && (
-        <LinkButton isSmall href={page.href}>
-          {page.title}
-        </LinkButton>
-      )}
+      {page && linkButtonOf(page)}
+      {earlier}
       {remedy && <RemedyButton action={remedy} />}
       {snapshots && (
         <DeleteSnapshotsButton
@@ -132,6 +131,12 @@ function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { ent
     </Alert>
   );
 }
+
+const linkButtonOf = ({ title, href }: { title: string; href: string }) => (
+  <LinkButton key={href} isSmall href={href}>
+    {title}
+  </LinkButton>
+);
 
 export function RemedyButton({ action }: { action: UiAction }) {
   const { openAction } = useUi();

@@ -10,7 +10,7 @@ import { useDialogSlot } from '../app-settings/dialog-slot.tsx';
 import { useUi } from '../context.ts';
 import { formatDateTime, formatNumber, formatRecentTime } from '../format.ts';
 import { t } from '../i18n.ts';
-import { type LogSearch, LogSearchForm } from '../logs/search-form.tsx';
+import { type LogSearch, LogSearchForm, searchAround } from '../logs/search-form.tsx';
 import { useFetchedOnce } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';
@@ -21,11 +21,11 @@ import { BlockDialog, useBlocks } from './block-dialog.tsx';
 
 const SHOWN_TOTALS = 10;
 
-/** The tab `#/app/APP/requests`. It starts with the last hour. */
-export function RequestsTab({ app }: AppTabProps) {
+/** The tab `#/app/APP/requests[/TIME]`. It starts with the minutes around the time, or else with the last hour. */
+export function RequestsTab({ app, path: [time = ''] }: AppTabProps) {
   const { canAct } = useUi();
   const [dialog, open] = useDialogSlot();
-  const [search, setSearch] = useState<LogSearch>({ since: '', until: '', pattern: '' });
+  const [search, setSearch] = useState(searchAround(time));
   const request = { app: app.name, ...search, ...(!search.since && !search.until && { since: '1h' }) };
   const fetched = useFetchedOnce(
     (signal) => callApi<RequestsReply>('Requests', request, signal),
@@ -47,7 +47,7 @@ export function RequestsTab({ app }: AppTabProps) {
   };
   return (
     <>
-      <LogSearchForm onSearch={onSearch} />
+      <LogSearchForm initial={search} onSearch={onSearch} />
       {request.since === '1h' && <small>{t('Without a period, the last hour is shown.')}</small>}
       <Loaded fetched={fetched}>
         {(reply) => (
