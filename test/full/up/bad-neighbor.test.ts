@@ -1,10 +1,16 @@
 // One app misbehaves on node1, next to a healthy one. The tests run in order.
+
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import * as lab from '../../../lab/lab.ts';
 import { names } from '../../../lab/settings.ts';
-import { must, record, rootCertificate, runOn } from '../../e2e/support.ts';
+import { must, record, requestVia, rootCertificate, runOn } from '../../e2e/support.ts';
 import { startTraffic } from '../../e2e/traffic.ts';
+import { fetchPage, removeApp } from '../../e2e/up/laptop.ts';
 import { NOTES_TEMPLATE } from '../../e2e/up/notes-project.ts';
+import { createUserToken, openWebUi } from '../../e2e/web-ui.ts';
+import { launchChromium } from '../../support/chromium.ts';
+import { fillStore, repairMachine } from '../node-loss/machine-faults.ts';
 import { ON_NODES, useProject } from './use-project.ts';
 
 const STORE = '/var/lib/buttervolume';
@@ -29,6 +35,23 @@ async function misbehave(program: string): Promise<void> {
   const all = await must('node1', 'docker', 'ps', '--format', '{{.Names}}');
   const container = all.split('\n').find((name) => /culprit.*web/.test(name)) ?? '';
   await must('node1', 'docker', 'exec', '--detach', container, 'perl', '-e', program);
+}
+
+const freeMegabytes = async (node: string) =>
+  Number((await must(node, 'df', '--output=avail', '--block-size=1M', STORE)).trim().split('\n').at(-1));
+
+/** Reserves the rest of a store until the test ends. */
+async function leaveFree(node: string, megabytes: number): Promise<void> {
+  onTestFinished(
+    async () => void (await runOn(node, ['sh', '-c', `rm -f ${STORE}/ballast; sync -f ${STORE}`])),
+  );
+  await must(
+    node,
+    'fallocate',
+    '--length',
+    `${(await freeMegabytes(node)) - megabytes}M`,
+    `${STORE}/ballast`,
+  );
 }
 
 async function expectNeighborUnharmed(): Promise<void> {
@@ -77,7 +100,7 @@ it('names the app that keeps crashing', async () => {
       `  worker:
     build: .
     restart: unless-stopped
-    command: [sh, -c, "while [ ! -e /data/crash ]; do sleep 1; done; sleep 2; exit 3"]
+    command: [sh, -c, "while [ ! -e /data/crash ]; do sleep 1; done; sleep 2; echo worker has given up; exit 3"]
     init: true
     volumes: ["data:/data"]
 volumes:
@@ -91,9 +114,45 @@ volumes:
     .toContain('service worker of culprit keeps crashing, most recently with status 3');
 });
 
-it('applies limits without an edit of the project, and names the app that reaches one', async () => {
+it('leads from the resolved crash loop to its log and its requests in the web UI, which blocks the client', async () => {
+  onTestFinished(async () => void (await runOn('node1', ['covey', 'user', 'remove', 'night-shift'])));
+  const site = { host: 'culprit.lab', path: '/exploit', ca: await rootCertificate('node3') };
+  await requestVia('node3', site);
+  // A problem that has lasted less than a minute is not listed afterwards.
+  const crashLoopAgeMs = async () => {
+    const { times } = JSON.parse((await runOn('node1', ['covey', 'status', '--json'])).stdout);
+    return Date.now() - times.find(({ text }) => text.includes('keeps crashing'))?.since;
+  };
+  await expect.poll(crashLoopAgeMs, { ...WAIT, interval: 5_000 }).toBeGreaterThan(61_000);
   await culprit.write({ 'compose.yaml': COMPOSE });
   await culprit.covey('up', '--yes');
+  await expect.poll(status, WAIT).not.toContain('keeps crashing');
+
+  const token = await createUserToken('night-shift', '--role', 'operator');
+  await using browser = await launchChromium();
+  const ui = await openWebUi(browser, `https://${await lab.address('node1')}:7700`);
+  ui.page.setDefaultTimeout(60_000);
+  await ui.signIn(token);
+  const follow = async (tab: string) => {
+    await ui.open('');
+    await ui.page.locator('summary::-p-text(recently resolved)').click();
+    const link = `[aria-label="Resolved problems"] li:has(a[href$="/culprit"]) a[href*="/${tab}/"]`;
+    await ui.page.locator(link).click();
+  };
+  await follow('logs');
+  await ui.waitForText('worker has given up');
+  await follow('requests');
+  await ui.waitForText('GET culprit.lab/exploit');
+  const [{ client }] = JSON.parse(
+    await culprit.covey('app', 'requests', 'culprit', '--grep', 'exploit', '--json'),
+  ).requests;
+  await ui.click(`Block ${client}`);
+  await ui.submit('Block');
+  await expect.poll(async () => (await requestVia('node3', site)).status, WAIT).toBe(403);
+  expect(ui.errors).toEqual([]);
+});
+
+it('applies limits without an edit of the project, and names the app that reaches one', async () => {
   await culprit.covey('app', 'set', 'culprit', 'limits={processes: 50}', '--yes');
   await watchNeighbor();
   await misbehave('for (1 .. 100) { last if !(fork // 1) } sleep 30');
@@ -104,16 +163,50 @@ it('applies limits without an edit of the project, and names the app that reache
   await culprit.covey('restart', 'culprit');
 });
 
-it("names the app that fills the store, and leaves free space on its replica's node", async () => {
-  const freeMegabytes = async (node: string) =>
-    Number((await must(node, 'df', '--output=avail', '--block-size=1M', STORE)).trim().split('\n').at(-1));
-  for (const [node, room] of [
-    ['node1', 2_500],
-    ['node2', 1_500],
-  ] as const) {
-    onTestFinished(async () => void (await runOn(node, ['rm', '-f', `${STORE}/ballast`])));
-    await must(node, 'fallocate', '--length', `${(await freeMegabytes(node)) - room}M`, `${STORE}/ballast`);
+it('stops an app that grows beyond its disk limit, and lets it start again to delete files', async () => {
+  await culprit.covey('app', 'set', 'culprit', 'limits={disk: 20M}', '--yes');
+  await misbehave('open F, ">", "/data/blob"; for (1 .. 90) { print F "x" x 3e6; F->sync; sleep 1 }');
+  await expect.poll(async () => (await record('culprit'))?.stopped, WAIT).toBeTruthy();
+  expect(await status()).toContain('and its limit is 20');
+  await culprit.covey('start', 'culprit', '--wait');
+  await culprit.covey('exec', 'culprit', '--', 'rm', '/data/blob');
+  await culprit.covey('app', 'set', 'culprit', 'limits=null', '--yes');
+});
+
+it('deletes the older automatic snapshots of the app that has rewritten its files, if the store is nearly full', async () => {
+  const listSnapshots = async () => (await must('node1', 'ls', `${STORE}/snapshots`)).trim().split('\n');
+  const rounds: string[] = [];
+  await culprit.covey('snapshot', 'create', 'culprit', '--wait');
+  const manual = (await listSnapshots()).findLast((name) => /^culprit_data@.*5555$/.test(name));
+  for (let round = 0; round < 4; round += 1) {
+    await culprit.covey('exec', 'culprit', '--', 'sh', '-c', 'head -c 200M /dev/urandom > /data/blob');
+    // The date of a replication's snapshot is a multiple of 10 ms.
+    rounds.push(
+      `culprit_data@${new Date(Date.now() - (5 - round) * 3_600_000).toISOString().slice(0, 19)}.000000`,
+    );
+    await must(
+      'node1',
+      'btrfs',
+      'subvolume',
+      'snapshot',
+      '-r',
+      `${STORE}/volumes/culprit_data`,
+      `${STORE}/snapshots/${rounds.at(-1)}`,
+    );
   }
+  await culprit.covey('exec', 'culprit', '--', 'rm', '/data/blob');
+  await culprit.covey('snapshot', 'create', 'culprit', '--wait');
+  await leaveFree('node1', 1_200);
+  const warnings = () =>
+    must('node1', 'sh', '-c', 'docker logs --since 3m covey-peer 2>&1 | grep warn || true');
+  await expect.poll(warnings, WAIT).toContain('Deleting automatic snapshots early');
+  await expect.poll(listSnapshots, WAIT).not.toContain(rounds[0]);
+  expect(await listSnapshots()).toContain(manual);
+});
+
+it("names the app that fills the store, and leaves free space on its replica's node", async () => {
+  await leaveFree('node1', 2_500);
+  await leaveFree('node2', 1_500);
   await watchNeighbor();
   await misbehave(
     'open F, ">", "/data/blob"; for (1 .. 160) { print F "x" x 10e6; F->sync; select undef, undef, undef, 0.05 }',
@@ -123,3 +216,22 @@ it("names the app that fills the store, and leaves free space on its replica's n
   expect(await freeMegabytes('node2')).toBeGreaterThan(250);
   expect((await traffic.end()).failed).toEqual([]);
 }, 400_000);
+
+it("holds the neighbor's requests while a store that has filled at once hands it over", async () => {
+  await removeApp('culprit');
+  if ((await record('neighbor'))?.master !== 'node1')
+    await neighbor.covey('move', 'neighbor', '--to', 'node1', '--yes', '--wait');
+  await expect
+    .poll(() => neighbor.covey('failover', 'show', 'neighbor', '--json'), WAIT)
+    .not.toMatch(/"obstacle": ?"\w/);
+  onTestFinished(() => repairMachine('node1'));
+  await watchNeighbor();
+  // BTRFS frees the space of the culprit's snapshots only gradually.
+  const masterAfterFilling = async () => {
+    await fillStore('node1');
+    return (await record('neighbor'))?.master;
+  };
+  await expect.poll(masterAfterFilling, { timeout: 150_000, interval: 5_000 }).toBe('node2');
+  await fetchPage('node3', 'neighbor.lab', '/release');
+  expect((await traffic.end()).failed).toEqual([]);
+});

@@ -76,6 +76,17 @@ it.each([
   await expect.poll(statusesOnAllNodes, WAIT).toEqual([200, 200, 200]);
 });
 
+it.each([
+  ['the app', ['app', 'block', APP]],
+  ['all apps', ['cluster', 'block']],
+])('keeps all blocks from %s that are added at the same time', async (_, command) => {
+  const bots = ['192.0.2.1', '192.0.2.2', '192.0.2.3', '192.0.2.4'];
+  await Promise.all(bots.map((bot) => covey(...command, bot)));
+  expect(JSON.parse(await covey(...command, '--json')).blocks.toSorted()).toEqual(bots);
+  await covey(...command, ...bots, '--remove');
+  expect(await covey(...command)).toBe('No client is blocked.');
+});
+
 it('counts a rate limit across the nodes, and keeps it and the cap in a move', async () => {
   await covey('app', 'set', APP, 'rate-limits={/notes: 2/h}', 'concurrency=2', '--yes');
   await covey('move', APP, '--to', 'node1', '--yes', '--wait');
@@ -85,6 +96,19 @@ it('counts a rate limit across the nodes, and keeps it and the cap in a move', a
   expect(new Set(await Promise.all(Array.from({ length: 30 }, () => statusOf('/release'))))).toEqual(
     new Set([200]),
   );
+});
+
+it('keeps the blocks, the limits and the logs in a rollback, a restore and a rename', async () => {
+  await covey('app', 'block', APP, '192.0.2.9');
+  await covey('snapshot', 'create', APP, '--wait');
+  await covey('rollback', APP, '--yes', '--wait');
+  await covey('snapshot', 'restore', APP, '--yes', '--wait');
+  await covey('app', 'rename', APP, 'retraced', '--yes', '--wait');
+  onTestFinished(async () => void (await covey('app', 'rename', 'retraced', APP, '--yes', '--wait')));
+  expect(await record('retraced')).toMatchObject({ blocks: ['192.0.2.9'], concurrency: 2 });
+  expect(await covey('logs', 'retraced', '--since', '1h')).toContain('started first');
+  expect(await covey('app', 'requests', 'retraced', '--grep', ' 404 ')).toContain('/before-the-move');
+  expect(await Promise.all([1, 2, 3].map(() => statusOf('/notes')))).toContain(429);
 });
 
 it('shows the logs and the requests in the web UI, which blocks the client', async () => {
@@ -108,6 +132,11 @@ it('shows the logs and the requests in the web UI, which blocks the client', asy
   await ui.submit('Block');
   await expect.poll(() => statusOf('/release'), WAIT).toBe(403);
   await ui.waitForText('Blocked clients');
+  await ui.open(`app/${APP}/settings`);
+  await ui.click('Edit concurrency');
+  await ui.fill('Value', '7');
+  await ui.submit('Save');
+  expect(await record(APP)).toMatchObject({ concurrency: 7 });
   expect(ui.errors).toEqual([]);
 });
 
