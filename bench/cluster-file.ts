@@ -16,6 +16,7 @@ import { run, step } from '../lab/run.ts';
 import { names, root } from '../lab/settings.ts';
 import { EXIT_PROBLEMS } from '../src/cli/exit.ts';
 import { runCommand } from '../src/lib/command.ts';
+import { busyMsPerCore } from './cpu-time.ts';
 import { markdown } from './markdown.ts';
 import { operatorEnvironment } from './operator.ts';
 
@@ -88,7 +89,7 @@ async function underTraffic(round: string, change: () => Promise<unknown>) {
   ]);
   const ask = (app: string) =>
     requestSite({ via, ca, host: hostOf(app), path: '/round', signal: AbortSignal.timeout(120_000) });
-  const result = { ms: 0, requests: 0, failed: 0 };
+  const result = { ms: 0, busyMs: 0, requests: 0, failed: 0 };
   const clients = CHANGED.map(async (app) => {
     while (result.ms === 0) {
       const { status } = await ask(app).catch(() => ({ status: 0 }));
@@ -97,7 +98,9 @@ async function underTraffic(round: string, change: () => Promise<unknown>) {
       await delay(REQUEST_PAUSE_MS);
     }
   });
+  const busyBefore = busyMsPerCore();
   result.ms = await timed(change);
+  result.busyMs = busyMsPerCore() - busyBefore;
   await Promise.all(clients);
   for (const app of CHANGED)
     if ((await ask(app)).body.trim() !== round) throw new Error(`${app} has the old value.`);
@@ -137,6 +140,8 @@ try {
   print(
     `\nFailed requests: ${applied.failed} of ${applied.requests} with apply, ${loop.failed} of ${loop.requests} with the loop.`,
   );
+  const [applyShare, loopShare] = [applied, loop].map(({ ms, busyMs }) => Math.round((100 * busyMs) / ms));
+  print(`The cores were busy for ${applyShare}% of the time with apply, and ${loopShare}% with the loop.`);
 } finally {
   const destroy = async (app: string) =>
     void (await covey('app', 'destroy', app, '--yes', '--wait').catch(print));

@@ -1,12 +1,13 @@
 // Measures what a flood of requests to WordPress costs its visitors and another app on its node, with and without a cap.
 // Runs in the lab and has the same requirements.
-// Usage: `npm run bench:flood`
+// Usage: `npm run bench:flood -- [--cap 1]`
 // docs/design/benchmarks.md explains the table that it prints.
 
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { requestSite } from '../lab/http-client.ts';
 import * as lab from '../lab/lab.ts';
 import { until } from '../lab/run.ts';
@@ -18,7 +19,8 @@ import { quantile } from './statistics.ts';
 const [PRESS, NEIGHBOR] = ['floodpress', 'floodneighbor'];
 const [WARM_UP_S, MEASURED_S] = [4, 16];
 const VISITS_PER_S = 3;
-const CAP = 2;
+/** The node shares two cores with the other nodes and with the flood. */
+const CAP = Number(parseArgs({ options: { cap: { type: 'string', default: '1' } } }).values.cap);
 const CONNECTIONS = 16;
 /** A client gives up after this time. */
 const PATIENCE_MS = 10_000;

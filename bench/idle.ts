@@ -1,11 +1,13 @@
 // Measures the CPU and the anonymous memory of idle nodes. Runs in the lab, which must have no apps.
-// Usage: `npm run bench:idle -- [--settle SECONDS] [--seconds SECONDS] [--parts empty,app,scraped]`
+// Usage: `npm run bench:idle -- [--settle SECONDS] [--seconds SECONDS] [--parts empty,app,scraped] [--apps N] [--previous]`
+// `--previous` replaces the lab's machines with ones that run the previous release.
 // docs/design/benchmarks.md explains the tables that it prints.
 
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { mustExec } from '../lab/containers.ts';
 import * as lab from '../lab/lab.ts';
+import { PREVIOUS_RELEASE, upAtRelease } from '../lab/releases.ts';
 import { names } from '../lab/settings.ts';
 import { probes, waitFor } from '../lab/stack.ts';
 import type { AppRecord } from '../src/app/record.ts';
@@ -20,17 +22,20 @@ const { values } = parseArgs({
     settle: { type: 'string', default: '120' },
     seconds: { type: 'string', default: '180' },
     parts: { type: 'string', default: 'empty,app,scraped' },
+    apps: { type: 'string', default: '1' },
+    previous: { type: 'boolean', default: false },
   },
 });
 const options = z
   .object({
     settle: z.coerce.number().min(0).max(3600),
     seconds: z.coerce.number().min(1).max(3600),
+    apps: z.coerce.number().int().min(1).max(30),
     parts: z.array(z.enum(['empty', 'app', 'scraped'])),
   })
   .safeParse({ ...values, parts: values.parts.split(',') });
 if (!options.success) throw new Error(`Invalid options:\n${z.prettifyError(options.error)}`);
-const { settle, seconds, parts } = options.data;
+const { settle, seconds, parts, apps } = options.data;
 
 const NODES = ['node1', 'node2', 'node3'];
 const print = (text: string) => void process.stdout.write(`${text}\n`);
@@ -74,7 +79,8 @@ function table(title: string, field: keyof IdleUsage, target: number, digits: nu
 }
 
 try {
-  await lab.up(NODES.length, { log: print, signal });
+  if (values.previous) await upAtRelease(PREVIOUS_RELEASE.commit, NODES.length, { log: print, signal });
+  else await lab.up(NODES.length, { log: print, signal });
   if ((await execOn('node1', 'consul', 'kv', 'get', '-keys', 'app/')).trim() !== '')
     throw new Error('The lab has apps. Destroy them, or run `npm run lab -- down`.');
   await restartServices();
@@ -85,14 +91,17 @@ try {
     await measure('No apps');
   }
   if (parts.some((part) => part !== 'empty')) {
-    const record = await deployIdleApp(NODES, cleanup, signal);
+    let record: AppRecord | undefined;
+    for (let count = 1; count <= apps; count += 1)
+      record = await deployIdleApp(`benchidle${count}`, NODES, cleanup, signal);
+    const state = apps === 1 ? 'One app' : `${apps} apps`;
     await settleDown();
-    if (parts.includes('app')) await measure('One app', record);
+    if (parts.includes('app')) await measure(state, record);
     if (parts.includes('scraped')) {
       // A peer samples its event loop from the first scrape on.
       for (const node of NODES)
         await execOn(node, 'curl', '-sf', '--max-time', '10', 'http://127.0.0.1:7702/metrics');
-      await measure('One app, after a scrape', record);
+      await measure(`${state}, after a scrape`, record);
     }
   }
   print(`\n${table('CPU (% of a core)', 'cpuPercent', 2, 2)}\n`);

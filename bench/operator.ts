@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mustExec } from '../lab/containers.ts';
 import * as lab from '../lab/lab.ts';
-import { run } from '../lab/run.ts';
+import { capture, limited, run } from '../lab/run.ts';
 import { names, root } from '../lab/settings.ts';
 import { dockerTools } from '../test/support/docker-tools.ts';
 
@@ -24,12 +24,17 @@ export async function operatorEnvironment(home: string): Promise<Record<string, 
   };
 }
 
+const PARALLEL_DESTROYS = 4;
+
 export interface Operator {
   home: string;
   /** Runs the CLI in `home`, and returns its output. */
   covey(...args: string[]): Promise<string>;
+  /** Returns the output of `covey status`, also if it has problems. */
+  status(): Promise<string>;
   /** Creates a project in `home`. `template` is a directory of this repository to copy first. */
   write(project: string, files: Record<string, string>, template?: string): Promise<void>;
+  destroy(project: string): Promise<void>;
   /** Destroys the apps of the projects, and deletes `home`. */
   remove(): Promise<void>;
 }
@@ -37,20 +42,30 @@ export interface Operator {
 export async function createOperator(): Promise<Operator> {
   const home = await mkdtemp(join(tmpdir(), 'covey-bench-'));
   const env = await operatorEnvironment(home);
-  const projects: string[] = [];
+  const projects = new Set<string>();
   const covey = (...args: string[]) =>
     run([process.execPath, join(root, 'bin/covey'), ...args], { env, cwd: home });
+  async function destroy(project: string): Promise<void> {
+    await covey('app', 'destroy', project, '--yes', '--wait');
+    projects.delete(project);
+  }
   return {
     home,
     covey,
+    destroy,
+    status: async () =>
+      (await capture([process.execPath, join(root, 'bin/covey'), 'status'], { env, cwd: home })).stdout,
     async write(project, files, template) {
-      projects.push(project);
+      projects.add(project);
       await mkdir(join(home, project));
       if (template) await cp(join(root, template), join(home, project), { recursive: true });
       for (const [name, text] of Object.entries(files)) await writeFile(join(home, project, name), text);
     },
     async remove() {
-      for (const app of projects) await covey('app', 'destroy', app, '--yes', '--wait');
+      await limited(
+        PARALLEL_DESTROYS,
+        [...projects].map((app) => () => destroy(app)),
+      );
       await rm(home, { recursive: true, force: true });
     },
   };
