@@ -24,8 +24,8 @@ beforeAll(async () => {
   ({ dockerConfig } = await dockerTools());
 }, 300_000);
 
-/** Every value contains this text, so that one search finds any of them in any encoding. */
-const MARK = 'hush';
+/** Every value contains this text, so that one search finds any of them. No ciphertext in base64 has an underscore. */
+const MARK = 'hush_';
 const AWKWARD = ` ${MARK} $HOME \${X} $$ "double" 'single' # \\n \\ é☃\nsecond line\\`;
 const NO_CHANGES = { files: [], set: [], unset: [], generate: [] };
 
