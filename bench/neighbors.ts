@@ -1,6 +1,6 @@
 // Measures what a leak, a fork bomb and a full disk in one app cost another app on its node, and a container
 // without covey beside them. Runs in the lab and has the same requirements.
-// Usage: `npm run bench:neighbors -- [--runs 20] [--faults leak,bomb,disk]`
+// Usage: `npm run bench:neighbors -- [--runs 20] [--faults leak,disk,bomb]`
 // docs/design/benchmarks.md explains the table that it prints.
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

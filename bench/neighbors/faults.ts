@@ -5,7 +5,8 @@ import { run } from '../../lab/run.ts';
 import { images, names } from '../../lab/settings.ts';
 import type { Operator } from '../operator.ts';
 
-export const FAULT_NAMES = ['leak', 'bomb', 'disk'] as const;
+/** The fork bomb comes last. Docker's shims can crash in it, and their containers then keep a deleted volume open. */
+export const FAULT_NAMES = ['leak', 'disk', 'bomb'] as const;
 export const STORE = '/var/lib/buttervolume';
 
 export interface Fault {
