@@ -1,5 +1,4 @@
 // Searches the archive of this node.
-import { nameAt } from '../../app/lifetime.ts';
 import type { NamedRecord } from '../../app/record.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import type { LoggedRequest } from '../../generated/covey/v1/LoggedRequest.ts';
@@ -11,6 +10,7 @@ import type { LogCollector } from './collector.ts';
 import { flagOf, formatEntries, isPartial, type LogEntry, requestEntriesOf } from './entries.ts';
 import { grepEntries } from './grep.ts';
 import { type LogQuery, parseLogQuery } from './query.ts';
+import { createRequestAppFinder } from './request-apps.ts';
 import { createRequestTotals } from './request-totals.ts';
 import { byTime, MAX_SEARCH_LINES, newestOf, parseLimit } from './results.ts';
 
@@ -162,11 +162,7 @@ export function nodeRequestsHandler(deps: NodeSearchDeps): RpcHandlers['Peer']['
       for (const each of requests) totals.add(each);
       if (newest.length < limit) newest = newestOf(requests.concat(newest), limit);
     };
-    // Without the other apps, only a request under the name of that time is certain to be this app's.
-    const isOwn = (each: LogEntry & { app: string }) => {
-      const at = Date.parse(each.time);
-      return at >= (app.record.created_at ?? 0) && each.app === nameAt(app.name, app.record, at);
-    };
+    const isOwn = createRequestAppFinder([app]);
     for (const caddy of unreadable)
       add(await readThroughDocker(caddy, subjectOf(''), (output) => requestEntriesOf(output).filter(isOwn)));
     const segments = (await deps.archive.list(app)).filter(({ container }) => container === '');

@@ -1,9 +1,5 @@
 import { nameAt } from '../../app/lifetime.ts';
 import type { NamedRecord } from '../../app/record.ts';
-import { MINUTE_MS } from '../../lib/durations.ts';
-
-/** A record has the start of a rename. The sites log under the former name until its end. */
-const RENAME_MS = 10 * MINUTE_MS;
 
 /**
  * Returns a function that finds the app which had a name at the time of a request. It may have been renamed
@@ -17,9 +13,8 @@ export function createRequestAppFinder(
     for (const { name } of [app, ...(app.record.former_names ?? [])]) byName.getOrInsert(name, []).push(app);
   return ({ app: logged, time }) => {
     const at = Date.parse(time);
-    const existing = (byName.get(logged) ?? []).filter(({ record }) => (record.created_at ?? 0) <= at);
-    const namedAt = (moment: number) =>
-      existing.find(({ name, record }) => nameAt(name, record, moment) === logged);
-    return namedAt(at) ?? namedAt(at - RENAME_MS);
+    return byName
+      .get(logged)
+      ?.find(({ name, record }) => (record.created_at ?? 0) <= at && nameAt(name, record, at) === logged);
   };
 }

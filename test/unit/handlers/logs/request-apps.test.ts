@@ -13,7 +13,7 @@ const findApp = createRequestAppFinder([renamed('store', 'shop', 2), renamed('sh
 it.each([
   [0.5, undefined],
   [1.5, 'store'],
-  [2.01, 'store'],
+  [2.01, undefined],
   [3, undefined],
   [5, 'shop'],
 ])('a request that was logged under shop at hour %s belongs to %s', (hour, expected) => {

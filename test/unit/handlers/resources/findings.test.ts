@@ -64,7 +64,7 @@ describe('the volume store', () => {
       note(19, size, 2);
       return disk.takeOverruns();
     };
-    expect([1, 2, 4, 4.1, 3, 3.5].map(overrunsAt)).toEqual([[], [], ['growing'], [], [], ['growing']]);
+    expect([1, 2, 4, 4, 4.1, 3, 3.5].map(overrunsAt)).toEqual([[], [], ['growing'], [], [], [], ['growing']]);
   });
 });
 
