@@ -18,7 +18,7 @@ import { EXIT_PROBLEMS } from '../src/cli/exit.ts';
 import { runCommand } from '../src/lib/command.ts';
 import { busyMsPerCore } from './cpu-time.ts';
 import { markdown } from './markdown.ts';
-import { operatorEnvironment } from './operator.ts';
+import { INSTALLED_CLI, operatorEnvironment } from './operator.ts';
 
 const { values } = parseArgs({
   options: { apps: { type: 'string', default: '50' }, changed: { type: 'string', default: '20' } },
@@ -48,12 +48,11 @@ const hostOf = (app: string) => `${app}.file.lab`;
 await lab.up(3, { log: print });
 const home = await mkdtemp(join(tmpdir(), 'covey-bench-file-'));
 const env = await operatorEnvironment(home);
-const covey = (...args: string[]) =>
-  run([process.execPath, join(root, 'bin/covey'), ...args], { env, cwd: home });
+const covey = (...args: string[]) => run([process.execPath, INSTALLED_CLI, ...args], { env, cwd: home });
 
 /** A status that lists problems is complete too. Any other failure would make the comparison meaningless. */
 const runStatus = () =>
-  runCommand(process.execPath, [join(root, 'bin/covey'), 'status'], {
+  runCommand(process.execPath, [INSTALLED_CLI, 'status'], {
     env,
     cwd: home,
     accept: [0, EXIT_PROBLEMS],

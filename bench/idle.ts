@@ -1,19 +1,16 @@
 // Measures the CPU and the anonymous memory of idle nodes. Runs in the lab, which must have no apps.
-// Usage: `npm run bench:idle -- [--settle SECONDS] [--seconds SECONDS] [--parts empty,app,scraped] [--apps N] [--previous]`
-// `--previous` replaces the lab's machines with ones that run the previous release.
+// Usage: `npm run bench:idle -- [--settle SECONDS] [--seconds SECONDS] [--parts empty,app,scraped] [--apps N]`
 // docs/design/benchmarks.md explains the tables that it prints.
 
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { mustExec } from '../lab/containers.ts';
 import * as lab from '../lab/lab.ts';
-import { PREVIOUS_RELEASE, upAtRelease } from '../lab/releases.ts';
 import { names } from '../lab/settings.ts';
-import { probes, waitFor } from '../lab/stack.ts';
 import type { AppRecord } from '../src/app/record.ts';
 import { sleepOrThrow } from '../src/lib/sleep.ts';
 import { deployIdleApp } from './idle/app.ts';
-import { type IdleUsage, measureIdleUsage, NODE_SERVICES, sum } from './idle/usage.ts';
+import { type IdleUsage, measureIdleUsage, NODE_SERVICES, restartServices, sum } from './idle/usage.ts';
 import { markdown } from './markdown.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
 
@@ -23,7 +20,6 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '180' },
     parts: { type: 'string', default: 'empty,app,scraped' },
     apps: { type: 'string', default: '1' },
-    previous: { type: 'boolean', default: false },
   },
 });
 const options = z
@@ -55,14 +51,6 @@ async function measure(state: string, record?: AppRecord): Promise<void> {
   rows.push(...(await Promise.all(measured)));
 }
 
-/** Makes the result independent of the load and the scrapes of earlier tests in the lab. */
-async function restartServices(): Promise<void> {
-  const containers = NODE_SERVICES.map((service) => `covey-${service}`);
-  await Promise.all(NODES.map((node) => execOn(node, 'docker', 'restart', ...containers.toReversed())));
-  for (const [service, probe] of Object.entries(probes(NODES)))
-    await Promise.all(NODES.map((node) => waitFor(node, service, probe, signal)));
-}
-
 function table(title: string, field: keyof IdleUsage, target: number, digits: number): string {
   return markdown(
     [title, 'Peer', 'Consul', 'HAProxy', 'Caddy', 'Total', `Under ${target}`, 'dockerd'],
@@ -79,11 +67,10 @@ function table(title: string, field: keyof IdleUsage, target: number, digits: nu
 }
 
 try {
-  if (values.previous) await upAtRelease(PREVIOUS_RELEASE.commit, NODES.length, { log: print, signal });
-  else await lab.up(NODES.length, { log: print, signal });
+  await lab.up(NODES.length, { log: print, signal });
   if ((await execOn('node1', 'consul', 'kv', 'get', '-keys', 'app/')).trim() !== '')
     throw new Error('The lab has apps. Destroy them, or run `npm run lab -- down`.');
-  await restartServices();
+  await restartServices(NODES, signal);
   // The runtimes compile code and resize their heaps for a while after a start or a deploy.
   const settleDown = () => sleepOrThrow(settle * 1000, signal);
   if (parts.includes('empty')) {

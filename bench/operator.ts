@@ -2,10 +2,14 @@ import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { mustExec } from '../lab/containers.ts';
+import { STATE_DIR } from '../lab/identity.ts';
 import * as lab from '../lab/lab.ts';
 import { capture, limited, run } from '../lab/run.ts';
 import { names, root } from '../lab/settings.ts';
 import { dockerTools } from '../test/support/docker-tools.ts';
+
+/** The lab has unpacked the npm package here. The CLI of a checkout starts more slowly. */
+export const INSTALLED_CLI = join(STATE_DIR, 'peer/package/bin/covey');
 
 /** Returns the environment for a CLI on this machine that operates the lab through node1. */
 export async function operatorEnvironment(home: string): Promise<Record<string, string>> {
@@ -43,8 +47,7 @@ export async function createOperator(): Promise<Operator> {
   const home = await mkdtemp(join(tmpdir(), 'covey-bench-'));
   const env = await operatorEnvironment(home);
   const projects = new Set<string>();
-  const covey = (...args: string[]) =>
-    run([process.execPath, join(root, 'bin/covey'), ...args], { env, cwd: home });
+  const covey = (...args: string[]) => run([process.execPath, INSTALLED_CLI, ...args], { env, cwd: home });
   async function destroy(project: string): Promise<void> {
     await covey('app', 'destroy', project, '--yes', '--wait');
     projects.delete(project);
@@ -54,7 +57,7 @@ export async function createOperator(): Promise<Operator> {
     covey,
     destroy,
     status: async () =>
-      (await capture([process.execPath, join(root, 'bin/covey'), 'status'], { env, cwd: home })).stdout,
+      (await capture([process.execPath, INSTALLED_CLI, 'status'], { env, cwd: home })).stdout,
     async write(project, files, template) {
       projects.add(project);
       await mkdir(join(home, project));

@@ -4,17 +4,15 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { build } from '../../lab/host/build.ts';
 import { requestSite, type SiteRequest } from '../../lab/http-client.ts';
-import { STATE_DIR } from '../../lab/identity.ts';
 import * as lab from '../../lab/lab.ts';
 import { root } from '../../lab/settings.ts';
 import type { DrillTarget } from '../../src/drill/connections/client.ts';
 import { dockerTools } from '../../test/support/docker-tools.ts';
 import { type BenchContext, NODES, removeApp, waitForCommand } from '../cutover/app.ts';
 import { execOn, type StepTimes, stepTimesOf } from '../cutover/commands.ts';
+import { INSTALLED_CLI } from '../operator.ts';
 
 const SOURCE = join(root, 'bench/deploy/shop');
-/** The lab has unpacked the npm package here. The CLI of a checkout starts more slowly. */
-const INSTALLED_CLI = join(STATE_DIR, 'peer/package/bin/covey');
 const DATABASE_IMAGE = 'postgres:covey-bench';
 const PUBLISHED_PORT = 18_090;
 

@@ -4,11 +4,13 @@ import { images, names } from '../../lab/settings.ts';
 import { type AppRecord, parseRecord } from '../../src/app/record.ts';
 import type { Cleanup } from '../routes/cleanup.ts';
 
+export const IDLE_APP_BODY = 'ok';
+
 const COMPOSE = {
   services: {
     web: {
       image: images.caddy,
-      entrypoint: ['caddy', 'respond', '--listen', ':8080', 'ok'],
+      entrypoint: ['caddy', 'respond', '--listen', ':8080', IDLE_APP_BODY],
       expose: [8080],
       volumes: ['data:/data'],
     },

@@ -1,6 +1,7 @@
 import { mustExec } from '../../lab/containers.ts';
 import * as lab from '../../lab/lab.ts';
 import { names } from '../../lab/settings.ts';
+import { probes, waitFor } from '../../lab/stack.ts';
 import { sleepOrThrow } from '../../src/lib/sleep.ts';
 
 /** The containers of a node, without the prefix `covey-`. */
@@ -64,4 +65,12 @@ export async function measureIdleUsage(
     cpuPercent: (100 * ((samples.at(-1)?.[group]?.ticks ?? Number.NaN) - ticks)) / elapsedTicks,
     memoryMib: sum(samples.map((sample) => sample[group]?.kib ?? Number.NaN)) / samples.length / 1024,
   }));
+}
+
+/** Makes the result independent of the load and the scrapes of earlier tests in the lab. */
+export async function restartServices(nodes: readonly string[], signal: AbortSignal): Promise<void> {
+  const containers = NODE_SERVICES.map((service) => `covey-${service}`).toReversed();
+  await Promise.all(nodes.map((node) => mustExec(names.machine(node), ['docker', 'restart', ...containers])));
+  for (const [service, probe] of Object.entries(probes(nodes)))
+    await Promise.all(nodes.map((node) => waitFor(node, service, probe, signal)));
 }

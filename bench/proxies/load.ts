@@ -34,18 +34,19 @@ export async function measureRequestRate(
   workload: ProxyWorkload,
   requests: number,
   signal: AbortSignal,
+  site: { host: string; body: string } = { host: SITE_HOST, body: SITE_BODY },
 ): Promise<number> {
   const { args, protocol } = PROXY_WORKLOADS[workload];
   const { stdout } = await execa(
     'h2load',
-    [...args, `--requests=${requests}`, `--connect-to=${address}:443`, `https://${SITE_HOST}/`],
+    [...args, `--requests=${requests}`, `--connect-to=${address}:443`, `https://${site.host}/`],
     { cancelSignal: signal, timeout: requests * TIMEOUT_PER_REQUEST_MS },
   );
   const expected = [
     `Application protocol: ${protocol}`,
     ` ${requests} succeeded`,
     ` ${requests} 2xx`,
-    `(${requests * SITE_BODY.length}) data`,
+    `(${requests * site.body.length}) data`,
   ];
   const rate = /([\d.]+) req\/s/.exec(stdout)?.[1];
   if (rate === undefined || !expected.every((text) => stdout.includes(text)))
