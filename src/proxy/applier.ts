@@ -36,7 +36,7 @@ import { createDomainMapRenderer, type RenderedDomains } from './domain-maps.ts'
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import type { BridgeSubnet } from './private-upstreams.ts';
-import { withCurrentPortRules, withCurrentProtection } from './protection.ts';
+import { portBlocksIn, withCurrentPortRules, withCurrentProtection } from './protection.ts';
 import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './quarantine.ts';
 import {
   assertNoPartConflicts,
@@ -112,7 +112,10 @@ export interface Applier {
 }
 
 type ChangeableProxySettings = Required<Pick<CaddySettings, 'acme'>> &
-  Pick<HaproxySettings, 'trusted' | 'proxyProtocol' | 'addressLists'>;
+  Pick<HaproxySettings, 'trusted' | 'proxyProtocol' | 'addressLists'> & {
+    /** The entries of the cluster's setting `block`. */
+    blocks?: readonly string[];
+  };
 
 interface HaproxyTarget extends ProxyTarget<HaproxyConfigPart> {
   domainMap(parts: ReadonlyMap<string, HaproxyConfigPart>): RenderedDomains;
@@ -147,6 +150,8 @@ export function createApplier(deps: ApplierDeps): Applier {
   const renderDomains = createDomainMapRenderer();
   let renderers = createRenderers(node, settings, haproxySettings);
   let changedSettings: ChangeableProxySettings | undefined;
+  let clusterBlocks: readonly string[] = [];
+  let blockMap: ReadonlyMap<string, string> = new Map();
 
   function recreateRenderers(changes: Partial<HaproxySettings>): void {
     haproxySettings = { ...haproxySettings, ...changes };
@@ -155,7 +160,8 @@ export function createApplier(deps: ApplierDeps): Applier {
 
   function adoptChangedSettings(): void {
     if (changedSettings === undefined) return;
-    const { acme, ...edge } = changedSettings;
+    const { acme, blocks = [], ...edge } = changedSettings;
+    clusterBlocks = blocks;
     changedSettings = undefined;
     settings = { ...settings, acme, addressLists: edge.addressLists };
     recreateRenderers(edge);
@@ -204,7 +210,11 @@ export function createApplier(deps: ApplierDeps): Applier {
     };
     const applyUnvalidated: HaproxyTarget['applyUnvalidated'] = async (parts, rejected) => {
       const map = domainMap(parts).entries;
-      await haproxy.apply({ config: render(parts), map }, signal, rejected ? signal : outdated);
+      await haproxy.apply(
+        { config: render(parts), map, blocks: blockMap },
+        signal,
+        rejected ? signal : outdated,
+      );
     };
     return {
       domainMap,
@@ -294,6 +304,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     },
     apply: async (view, signal, outdated = signal) => {
       adoptChangedSettings();
+      blockMap = portBlocksIn(view, clusterBlocks, haproxySettings.addressLists);
       const quarantined: QuarantinedPart[] = view.apps
         .filter((app) => 'error' in app)
         .map(({ name, error }) => ({ app: name, part: 'record', error }));

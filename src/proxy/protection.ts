@@ -6,7 +6,9 @@ import { trafficRulesOf } from '../app/traffic.ts';
 import { createAppFilter } from '../cluster/app-queries.ts';
 import { type ClusterView, recordOf } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
+import type { AddressLists } from '../render/client-addresses.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
+import { renderBlockMap } from '../render/haproxy/port-blocks.ts';
 import { coversHost, isPublicRequest } from '../render/protection.ts';
 import { type HaproxyConfigPart, isSwarmPart } from './swarm.ts';
 
@@ -38,6 +40,24 @@ export function withPortRulesOf(app: HaproxyApp, { port_protection: rules }: App
   const portRules = rules?.length ? rules.map(({ port, from }) => ({ port, from })) : undefined;
   return isDeepStrictEqual(app.portRules, portRules) ? app : { ...app, portRules };
 }
+
+/** Returns HAProxy's map of the clients that the cluster or an app with ports has blocked. */
+export function portBlocksIn(
+  view: ClusterView,
+  clusterBlocks: readonly string[],
+  lists: AddressLists | undefined,
+): Map<string, string> {
+  const apps = blockingAppsIn(view).map(({ name, record }) => ({ app: name, blocks: record.blocks ?? [] }));
+  return renderBlockMap(
+    [{ blocks: clusterBlocks }, ...apps],
+    view.members.map(({ address }) => address),
+    lists,
+  );
+}
+
+const blockingAppsIn = createAppFilter(
+  ({ record }) => record.blocks?.length && Object.keys(record.haproxy).length,
+);
 
 /** Like `withCurrentProtection`, for HAProxy's parts. */
 export function withCurrentPortRules(

@@ -46,6 +46,12 @@ export const normalizeAddress = (address: string): string =>
 export const clientNetworkOf = (address: string): string =>
   isIP(address) === 6 && !/[%.]/.test(address) ? bitsOf(address).slice(0, 64) : address;
 
+/** Returns the family and the prefix of a valid network. They start with those of each network around it. */
+export function networkBitsOf(network: string): string {
+  const [address = '', length = 128] = network.split('/');
+  return `${isIP(address)}${bitsOf(address).slice(0, Number(length))}`;
+}
+
 /** Returns an IP address as a string of 32 or 128 binary digits. */
 function bitsOf(address: string): string {
   const toBits = (groups: readonly string[], radix: number, width: number): string =>

@@ -26,6 +26,9 @@ export async function readStoreSpace(path: string): Promise<StoreSpace> {
 export const reserveBytesOf = ({ size }: StoreSpace): number =>
   Math.min(RESERVE.maxBytes, RESERVE.fraction * size);
 
+/** Whether a disk other than the store, such as Docker's, is nearly full. */
+export const isHostDiskFull = ({ size, free }: StoreSpace): boolean => free < Math.max(GIB / 2, 0.05 * size);
+
 /** Whether covey starts to make space. That begins before copies of files are refused. */
 export const isNearlyFull = (space: StoreSpace): boolean =>
   space.free < Math.max(2 * reserveBytesOf(space), NEARLY_FULL_FRACTION * space.size);

@@ -11,7 +11,7 @@ const MAX_RATE_LIMITS = 20;
 
 export const TRAFFIC_ROWS = {
   block: defineSetting({
-    help: "The addresses, networks and address lists that get status 403 from the app's sites.",
+    help: "The addresses, networks and address lists that get status 403 from the app's sites, and cannot connect to its TCP ports.",
     example: '[192.0.2.0/24, 198.51.100.7 until 2040-01-01T00:00:00Z]',
     guide: 'floods',
     lifetime: 'app',

@@ -3,10 +3,7 @@ import { projectOf } from '../../app/identity.ts';
 import { formatSize, GIB } from '../../lib/bytes.ts';
 import type { AppFinding } from '../../lib/check.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
-import type { StoreSpace } from '../../volumes/free-space.ts';
-
-/** The disk is nearly full if the check "host disk" fails. */
-const MIN_FREE = { share: 0.05, bytes: GIB / 2 };
+import { isHostDiskFull, type StoreSpace } from '../../volumes/free-space.ts';
 
 /** A smaller app is not named, because images or other programs have then filled the disk. */
 const MIN_APP_BYTES = { share: 0.1, enough: 2 * GIB };
@@ -29,7 +26,7 @@ export function createDockerDiskUse(deps: DockerDiskDeps, now: () => number = ()
     findings: (): AppFinding[] => findings,
     async measure(signal: AbortSignal): Promise<void> {
       const [space, startedAt] = [await deps.readSpace(), now()];
-      if (!space || space.free >= Math.max(MIN_FREE.bytes, space.size * MIN_FREE.share)) {
+      if (!space || !isHostDiskFull(space)) {
         findings = [];
         return;
       }

@@ -31,7 +31,13 @@ export function followLiveSettings(
 ): void {
   const update = (): void => {
     const { trusted, proxyProtocol } = edge.get();
-    applier.reconfigure({ acme: acme.get(), trusted, proxyProtocol, addressLists: addressLists.get() });
+    applier.reconfigure({
+      acme: acme.get(),
+      trusted,
+      proxyProtocol,
+      addressLists: addressLists.get(),
+      blocks: blocks.get(),
+    });
     reapply();
   };
   acme.subscribe(update);

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
 import { writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -42,7 +43,7 @@ export function createDomainMap(path: string, runtime: HaproxyCommand): DomainMa
         if (response !== '')
           throw new CoveyError(
             'failed',
-            joinSentences([`HAProxy rejected an update of the domain map: ${response}`]),
+            joinSentences([`HAProxy rejected an update of ${basename(path)}: ${response}`]),
           );
       }
     };

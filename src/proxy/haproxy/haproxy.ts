@@ -5,6 +5,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { hasCode, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { pollUntil, retry } from '../../lib/retry.ts';
+import { blockMapPathOf } from '../../render/haproxy/port-blocks.ts';
 import { retainedServerState } from '../../render/haproxy/state.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
@@ -18,7 +19,7 @@ export interface HaproxyControl {
    */
   validate(config: string, signal: AbortSignal): Promise<void>;
   /**
-   * Applies a configuration and a domain map. A changed map goes through the runtime API and
+   * Applies a configuration and its maps of domains and blocks. A changed map goes through the runtime API and
    * affects no connection. A changed configuration causes one hitless reload. Reloads start at
    * least a second apart, and while one is pending, the map entries whose backends exist are
    * applied. The files match what is running. If HAProxy is down, they contain the desired state
@@ -30,7 +31,7 @@ export interface HaproxyControl {
    * and on disk); `cancelled` if the call became outdated
    */
   apply(
-    desired: { config: string; map: DomainMapEntries },
+    desired: { config: string; map: DomainMapEntries; blocks?: DomainMapEntries },
     signal: AbortSignal,
     outdated?: AbortSignal,
   ): Promise<void>;
@@ -68,12 +69,15 @@ export function createHaproxy(options: {
 }): HaproxyControl {
   const { paths, exec, runtime, master, pace = createReloadThrottle() } = options;
   const domains = createDomainMap(paths.map, runtime);
+  const blocksPath = blockMapPathOf(paths.map);
+  const blocked = createDomainMap(blocksPath, runtime);
 
   let accepted: readonly string[] = [];
   const validate = async (config: string, signal: AbortSignal): Promise<void> => {
     if (accepted.includes(config)) return;
-    // HAProxy reads the map during validation, and a new node has no map yet.
-    if ((await readIfExists(paths.map)) === undefined) await writeIfChanged(paths.map, '');
+    // HAProxy reads the maps during validation, and a new node has none yet.
+    for (const path of [paths.map, blocksPath])
+      if ((await readIfExists(path)) === undefined) await writeIfChanged(path, '');
     const candidate = join(paths.config, '..', `candidate-${randomUUID()}.cfg`);
     await writeIfChanged(candidate, config);
     try {
@@ -113,10 +117,11 @@ export function createHaproxy(options: {
 
   return {
     validate,
-    apply: async ({ config, map }, signal, outdated = signal) => {
+    apply: async ({ config, map, blocks = new Map() }, signal, outdated = signal) => {
       const desiredDigest = haproxyConfigDigest(config);
       const write = async () => {
         await domains.write(map);
+        await blocked.write(blocks);
         await writeIfChanged(paths.config, withDigest(config, desiredDigest));
       };
       const live = await readLiveHaproxyDigest(runtime, signal).catch(async (thrown) => {
@@ -125,7 +130,9 @@ export function createHaproxy(options: {
       });
       if (live === desiredDigest) {
         await writeIfChanged(paths.config, withDigest(config, desiredDigest));
-        return domains.put(map, signal);
+        await domains.put(map, signal);
+        // HAProxy has loaded the map only if an app has a port.
+        return config.includes(basename(blocksPath)) ? blocked.put(blocks, signal) : undefined;
       }
       // A newly installed HAProxy has no map.
       if (live !== undefined) await domains.putReachable(map, signal);

@@ -3,10 +3,12 @@
 // The node that accepts a client checks its address, and forwards it through a channel of the master. The
 // master checks it again, and connects to its own frontend from an address that marks it as admitted. A
 // node's address admits nothing, because the node's programs and containers have it too.
+
 import { resolveClientAddresses } from '../client-addresses.ts';
 import { sourceAcl } from './frame.ts';
 import { isPortChannel } from './node-tls.ts';
 import { formatHaproxyHost, type HaproxyParts } from './parts.ts';
+import { blockMapPathOf, portBlockRules } from './port-blocks.ts';
 import { appListensOn, entryListensOn, type PortRule, type PortScope, scopedRulesOf } from './port-scope.ts';
 import { ADMITTED_SOURCE, connectsDirectly, publishedPortBinds, type TunneledApp } from './port-tunnels.ts';
 import { backendName, frontendName } from './sections.ts';
@@ -58,7 +60,7 @@ function frontendRules(app: TunneledApp, rule: PortRule & PortScope, context: Po
 const RESTORE_NODE_ADDRESS = `tcp-request connection set-src dst if { src ${ADMITTED_SOURCE} }`;
 
 /**
- * Returns a function that adds the rules to an app's rendered parts, before the app's own lines, and the
+ * Returns a function that adds the rules and the blocks to an app's rendered parts, before the app's own lines, and the
  * listeners at which published ports receive the clients of other nodes. It also closes the backends whose
  * `peer_port` is a protected port of another app. Their clients would otherwise arrive there as admitted.
  * @param apps all apps that have ports
@@ -66,10 +68,10 @@ const RESTORE_NODE_ADDRESS = `tcp-request connection set-src dst if { src ${ADMI
 export function createPortAccess(
   apps: readonly TunneledApp[],
   context: PortAccessContext,
-): (app: TunneledApp, parts: HaproxyParts) => HaproxyParts {
+): (app: TunneledApp & { readonly name: string }, parts: HaproxyParts) => HaproxyParts {
   const protectedPorts = new Set(apps.flatMap(scopedRulesOf).flatMap(({ ports }) => ports));
+  const blockMap = blockMapPathOf(context.settings.paths.domainMap);
   return (app, parts) => {
-    if (protectedPorts.size === 0 && !app.published) return parts;
     const added = new Map<string, string[]>();
     for (const [key, entry] of Object.entries(app.haproxy ?? {})) {
       const rules = scopedRulesOf(app).filter(({ ports }) =>
@@ -78,6 +80,7 @@ export function createPortAccess(
       added.set(`frontend ${frontendName(key, false)}`, [
         ...rules.flatMap((rule) => frontendRules(app, rule, context)),
         ...(rules.length > 0 ? [RESTORE_NODE_ADDRESS] : []),
+        ...portBlockRules(app.name, blockMap),
         ...publishedPortBinds(app, key, context.settings),
       ]);
       for (const backend of entry.backends) {

@@ -76,6 +76,7 @@ let web: Upstream;
 let greeter: Upstream;
 let view: ClusterView | undefined;
 let lists: AddressLists = new Map();
+let clusterBlocks: string[] = [];
 /** The sites that each token may open, by its ID. */
 const siteUsers = new Map<string, string[]>();
 let signedIn: SignedInConnections | undefined;
@@ -215,7 +216,8 @@ function setOffice(...clients: Client[]): void {
   const office = clients.flatMap((client) => [addressOf(client), addressOf(client, 6)]);
   lists = new Map(clients.length === 0 ? [] : [['office', office]]);
   const edge = { trusted: [addressOf('cdn')], proxyProtocol: [addressOf('balancer')] };
-  for (const name of NODES) appliers[name].reconfigure({ acme: {}, ...edge, addressLists: lists });
+  for (const name of NODES)
+    appliers[name].reconfigure({ acme: {}, ...edge, addressLists: lists, blocks: clusterBlocks });
 }
 
 function userOf(tokenId: string): AuthenticatedCaller {
@@ -720,6 +722,58 @@ describe('a port', () => {
     olderNodes = ['n2'];
     await apply({}, { on: ['n1'] });
     expect(await fromNode('n2', plain)).toBe('hello');
+  });
+});
+
+describe('a block', () => {
+  const onAllRoutes = (client: Client, port = PORTS.public) =>
+    Promise.all(ROUTES.map((route) => exchange(client, port, route))).then((all) => [...new Set(all)]);
+  const processIds = () =>
+    Promise.all(
+      NODES.map(
+        async (name) =>
+          /^Pid: .*/m.exec(await nodes[name].runtime('show info', AbortSignal.timeout(5_000)))?.[0],
+      ),
+    );
+  async function block(ofApp: string[], ofCluster: string[] = []) {
+    clusterBlocks = ofCluster;
+    setOffice('office');
+    expect(await apply({ ports: portsApp({ blocks: ofApp }) })).toEqual([]);
+  }
+  afterAll(() => block([]));
+
+  it("closes the app's ports for the client on every node, and needs no reload", async () => {
+    await block([]);
+    const before = await processIds();
+    await block(['office']);
+    expect([await onAllRoutes('office'), await onAllRoutes('office', plain)]).toEqual([[''], ['']]);
+    expect(await onAllRoutes('stranger')).toEqual(['hello']);
+    expect(await exchange('balancer', balanced, { text: claiming('office', balanced) })).toBe('');
+    const text = 'GET / HTTP/1.0\r\n\r\n';
+    expect(await exchange('office', PORTS.foreign, { via: 'n1', text })).toMatch(/^HTTP\/1.1 200/);
+    await block([], ['office']);
+    expect(await onAllRoutes('office')).toEqual(['']);
+    expect(await exchange('office', PORTS.foreign, { via: 'n1', text })).toBe('');
+    await block([]);
+    expect(await onAllRoutes('office')).toEqual(['hello']);
+    expect(await processIds()).toEqual(before);
+  });
+
+  it('ends by itself, but not inside a network that is still blocked', async () => {
+    const ended = `${addressOf('stranger')} until 2020-01-01T00:00Z`;
+    await block([ended, `${addressOf('office')} until 2099-01-01T00:00Z`]);
+    expect([await exchange('stranger', PORTS.public), await exchange('office', PORTS.public)]).toEqual([
+      'hello',
+      '',
+    ]);
+    await block([ended, `${prefix4}200/29`]);
+    expect(await exchange('stranger', PORTS.public)).toBe('');
+  });
+
+  it("of a node's address does not affect the clients that this node forwards", async () => {
+    await block([`${prefix4}0/25`, '127.0.0.0/8', nodes.n2.address]);
+    for (const port of [PORTS.public, plain, unencrypted])
+      expect(await exchange('office', port)).toBe('hello');
   });
 });
 

@@ -70,7 +70,7 @@ it("throws HAProxy's error for a rejected update, and still writes the file", as
   const put = control.put(map({ 'a.example.com': 'node-node1' }), new AbortController().signal);
   await expect(put).rejects.toMatchObject({
     code: 'failed',
-    message: 'HAProxy rejected an update of the domain map: Unknown map identifier.',
+    message: 'HAProxy rejected an update of domains.map: Unknown map identifier.',
   });
   expect(await readFile(join(directory, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');
 });

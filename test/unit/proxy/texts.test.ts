@@ -58,6 +58,9 @@ backend http-foo
     server n1 foo:80 resolvers dns check inter 3s
 
 frontend front-git-foo
+    tcp-request session set-var(sess.covey_now) date
+    tcp-request session reject if { src,map_ip(/var/lib/covey/haproxy/blocks.map),param(2c26b46b68ffc68f),sub(sess.covey_now) gt 0 }
+    tcp-request session reject if { src,map_ip(/var/lib/covey/haproxy/blocks.map),param(all),sub(sess.covey_now) gt 0 }
     mode tcp
     bind *:2222
     use_backend backend-foo

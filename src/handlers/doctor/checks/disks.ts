@@ -9,6 +9,7 @@ import {
   warningFinding,
 } from '../../../lib/check.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
+import { isHostDiskFull } from '../../../volumes/free-space.ts';
 import type { VolumeLeftover } from '../../../volumes/leftover.ts';
 
 export interface StoreSource {
@@ -178,6 +179,6 @@ export function checkHostDisk({ directory, size, free, files, freeFiles }: HostD
       ? `the disk of ${directory} has ${freeFiles} free inodes (${percent(filesShare)})`
       : `${formatSize(free)} of ${formatSize(size)} are free on the disk of ${directory} (${percent(share)})`;
   const least = Math.min(share, filesShare);
-  if (least < 0.05 || free < GIB / 2) return errorFinding(found, HOST_DISK_HINT);
+  if (isHostDiskFull({ size, free }) || filesShare < 0.05) return errorFinding(found, HOST_DISK_HINT);
   return least < 0.15 ? warningFinding(found, HOST_DISK_HINT) : okFinding(found);
 }

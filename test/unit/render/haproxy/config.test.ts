@@ -168,6 +168,9 @@ backend http-b
     server node2 10.0.0.2:80 resolvers dns check inter 3s
 
 frontend front-ssh-config-name
+    tcp-request session set-var(sess.covey_now) date
+    tcp-request session reject if { src,map_ip(/var/lib/covey/haproxy/blocks.map),param(594e519ae499312b),sub(sess.covey_now) gt 0 }
+    tcp-request session reject if { src,map_ip(/var/lib/covey/haproxy/blocks.map),param(all),sub(sess.covey_now) gt 0 }
     mode tcp
     bind *:2222
     use_backend backend-ssh-service
