@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { CoveyError } from '../lib/errors.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
-import type { AppState } from './description/row.ts';
+import { type AppState, withFields } from './description/row.ts';
 import { linkTargetFieldsOf } from './link-target.ts';
 import { type AppLink, linkAddressOf, linkHostOf } from './links.ts';
 import type { NamedRecord } from './record.ts';
@@ -9,14 +9,33 @@ import type { NamedRecord } from './record.ts';
 /** Each link has a socket and sections in HAProxy on every node. */
 const MAX_LINKS = 20;
 
-type RequestedLink = { target: string; service: string; port: number };
+export type RequestedLink = { target: string; service: string; port: number };
 
 /**
- * Returns an app's links with the requested one. An existing link is kept with its host name, and a
+ * An empty service and the port 0 match any. A target that no longer exists has the name under which it
+ * was linked.
+ */
+export const isRequestedLink = ({ targetOf }: AppState, link: AppLink, request: RequestedLink): boolean =>
+  (targetOf(link)?.name ?? link.app) === request.target &&
+  ['', link.service].includes(request.service) &&
+  [0, link.port].includes(request.port);
+
+/**
+ * Returns the state with the requested link. An existing link is kept with its host name, and a
  * broken one with the same address is replaced.
+ * @param tenant may link only to their own apps
  * @throws CoveyError `invalid`, `not-found`, `refused`, or `conflict` if the host name is in use
  */
-export function withRequestedLink(client: AppState, target: NamedRecord, request: RequestedLink): AppLink[] {
+export function withRequestedLink(client: AppState, request: RequestedLink, tenant?: string): AppState {
+  const target = client.apps.find(({ name }) => name === request.target);
+  if (!target || (tenant !== undefined && target.record.owner !== tenant))
+    throw new CoveyError(
+      'not-found',
+      `Cannot link ${client.name} to ${request.target}: there is no such app.`,
+      {
+        hint: 'Deploy that app first.',
+      },
+    );
   const { port } = request;
   if (port < 1 || port > 65_535)
     throw new CoveyError('invalid', `${port} is not a valid port.`, {
@@ -30,7 +49,7 @@ export function withRequestedLink(client: AppState, target: NamedRecord, request
   const targetOf = (link: AppLink) => client.targetOf(link)?.name;
   const current = client.record.links ?? [];
   const siblings = current.filter((link) => targetOf(link) === target.name && link.service === service);
-  if (siblings.some((link) => link.port === port)) return current;
+  if (siblings.some((link) => link.port === port)) return client;
 
   const host = siblings[0]?.host ?? linkHostOf(target.name, service);
   const rival = current.find((link) => link.host === host && !siblings.includes(link) && targetOf(link));
@@ -53,7 +72,7 @@ export function withRequestedLink(client: AppState, target: NamedRecord, request
     port,
     host,
   };
-  return [...others, link];
+  return withFields(client, { links: [...others, link] });
 }
 
 function linkedServiceOf({ name, record }: NamedRecord, requested: string): string {
@@ -75,21 +94,14 @@ function linkedServiceOf({ name, record }: NamedRecord, requested: string): stri
 }
 
 /**
- * Returns an app's links without those that match the request. A target that no longer exists has
- * the name under which it was linked.
+ * Returns the state without the links that match the request.
  * @throws CoveyError `not-found` if none matches
  */
-export function withoutRequestedLinks(
-  { name, record, targetOf }: AppState,
-  { target, service, port }: RequestedLink,
-): AppLink[] {
-  const current = record.links ?? [];
-  const matches = (link: AppLink) =>
-    (targetOf(link)?.name ?? link.app) === target &&
-    ['', link.service].includes(service) &&
-    [0, link.port].includes(port);
-  if (current.some(matches)) return current.filter((link) => !matches(link));
-  throw new CoveyError('not-found', `${name} has no such link to ${JSON.stringify(target)}.`, {
+export function withoutRequestedLinks(state: AppState, request: RequestedLink): AppState {
+  const { name, record } = state;
+  const links = record.links?.filter((link) => !isRequestedLink(state, link, request));
+  if (links?.length !== record.links?.length) return withFields(state, { links });
+  throw new CoveyError('not-found', `${name} has no such link to ${JSON.stringify(request.target)}.`, {
     hint: `Run \`covey app show ${name}\` to list its links.`,
   });
 }

@@ -18,17 +18,18 @@ export function appStateOf({ name, record }: NamedRecord, apps: readonly Recorde
   return { name, record, keys: {}, variables, apps, targetOf: (link) => findLinkTarget({ apps }, link) };
 }
 
-/** Loads the Consul keys that have settings of an app. */
-export async function loadAppKeys(
+/** Returns the state of an app with its own Consul keys. */
+export async function loadAppState(
   kv: Pick<Kv, 'get'>,
-  app: string,
+  app: NamedRecord,
+  apps: readonly RecordedApp[],
   signal: AbortSignal,
-): Promise<AppState['keys']> {
+): Promise<AppState> {
   const load = async (prefix: string) => [
     prefix,
-    (await kv.get(`${prefix}${app}`, { signal, consistent: true }))?.value,
+    (await kv.get(`${prefix}${app.name}`, { signal, consistent: true }))?.value,
   ];
-  return Object.fromEntries(await Promise.all(KEY_PREFIXES.map(load)));
+  return { ...appStateOf(app, apps), keys: Object.fromEntries(await Promise.all(KEY_PREFIXES.map(load))) };
 }
 
 /** Loads those keys for all apps, and returns a function that selects the keys of one. */
@@ -53,7 +54,7 @@ export function appKeyWrites(kv: Pick<Kv, 'get'>, before: AppState, after: AppSt
   );
   return async (record: AppRecord, signal: AbortSignal): Promise<KvOp[]> => {
     if (changed.length === 0) return [];
-    const current = { ...after, record, keys: await loadAppKeys(kv, after.name, signal) };
+    const current = await loadAppState(kv, { name: after.name, record }, [], signal);
     return Promise.all(
       changed.map(async ({ keyPrefix = '', read, write }): Promise<KvOp> => {
         const key = `${keyPrefix}${after.name}`;
@@ -70,7 +71,7 @@ export async function loadKeySettings(
   app: NamedRecord,
   signal: AbortSignal,
 ): Promise<Description> {
-  const stored = storedSettingsOf({ ...appStateOf(app, []), keys: await loadAppKeys(kv, app.name, signal) });
+  const stored = storedSettingsOf(await loadAppState(kv, app, [], signal));
   return Object.fromEntries(
     SETTING_ROWS.flatMap(({ key, keyPrefix }) => (keyPrefix && key in stored ? [[key, stored[key]]] : [])),
   );

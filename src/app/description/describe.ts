@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { dump } from 'js-yaml';
 import type { SettingChange } from '../../lib/setting-changes.ts';
 import type { AppState, SettingRow } from './row.ts';
-import { type Description, SETTING_ROWS, type SettingKey } from './table.ts';
+import { type Description, SETTING_ROWS } from './table.ts';
 
 type Row = (typeof SETTING_ROWS)[number];
 
@@ -51,23 +51,25 @@ export function itemsOf(row: SettingRow, value: unknown): Map<string, unknown> {
   return new Map([value].flat().map((item, at) => [textOf(shown[at]), item]));
 }
 
-/** Returns the differences between two descriptions, without secret values. */
-export function compareSettings(
-  before: Description,
-  after: Description,
-): (SettingChange & { key: SettingKey })[] {
-  return SETTING_ROWS.flatMap((row) => {
-    const [old, next] = [itemsOf(row, before[row.key]), itemsOf(row, after[row.key])];
-    const added = [...next.keys()].filter((text) => !old.has(text));
-    const removed = [...old.keys()].filter((text) => !next.has(text));
-    const changed = [...next.keys()].filter(
-      (text) => old.has(text) && !isDeepStrictEqual(old.get(text), next.get(text)),
-    );
-    return added.length + removed.length + changed.length === 0
-      ? []
-      : { key: row.key, added, removed, changed };
-  });
+/** Returns the difference between two results of `itemsOf`, or none if they are equal. */
+export function compareItems(
+  key: string,
+  old: ReadonlyMap<string, unknown>,
+  next: ReadonlyMap<string, unknown>,
+): SettingChange[] {
+  const added = [...next.keys()].filter((text) => !old.has(text));
+  const removed = [...old.keys()].filter((text) => !next.has(text));
+  const changed = [...next.keys()].filter(
+    (text) => old.has(text) && !isDeepStrictEqual(old.get(text), next.get(text)),
+  );
+  return added.length + removed.length + changed.length === 0 ? [] : [{ key, added, removed, changed }];
 }
+
+/** Returns the differences between two descriptions, without secret values. */
+export const compareSettings = (before: Description, after: Description): SettingChange[] =>
+  SETTING_ROWS.flatMap((row) =>
+    compareItems(row.key, itemsOf(row, before[row.key]), itemsOf(row, after[row.key])),
+  );
 
 /** Returns what an operation changes about an app's settings. Its nodes are reported separately. */
 export function settingChangesOf(before: AppState | undefined, after: AppState): SettingChange[] {

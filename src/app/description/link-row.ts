@@ -1,13 +1,12 @@
 import { z } from 'zod';
-import { CoveyError } from '../../lib/errors.ts';
-import { withRequestedLink } from '../link-changes.ts';
+import { isRequestedLink, type RequestedLink, withRequestedLink } from '../link-changes.ts';
 import type { AppLink } from '../links.ts';
 import { type AppState, defineSetting, withFields } from './row.ts';
 
-const LINK = /^([^:\s]+):(?:([\w.-]+):)?(\d{1,5})$/;
+const LINK = /^([^:\s]+):(?:([\w.-]+):)?([1-9]\d{0,4})$/;
 
 /** Parses a valid entry of `links`. */
-export function parseLink(text: string): { target: string; service: string; port: number } {
+export function parseLink(text: string): RequestedLink {
   const [, target = '', service = '', port] = LINK.exec(text) ?? [];
   return { target, service, port: Number(port) };
 }
@@ -31,25 +30,15 @@ export const LINK_ROW = defineSetting({
   read: (state) => (state.record.links ?? []).map((link) => formatLink(link, state)),
   write: (state, texts = [], { tenant }) => {
     const wanted = texts.map(parseLink);
-    const matches = (link: AppLink, { target, service, port }: (typeof wanted)[number]) =>
-      (state.targetOf(link)?.name ?? link.app) === target &&
-      ['', link.service].includes(service) &&
-      port === link.port;
     // A link whose target is gone stays broken, because another app with that name may have other data.
-    const kept = (state.record.links ?? []).filter((link) => wanted.some((each) => matches(link, each)));
-    let changed = withFields(state, { links: kept });
-    for (const request of wanted.filter((each) => !kept.some((link) => matches(link, each)))) {
-      const target = state.apps.find(({ name }) => name === request.target);
-      if (!target || (tenant !== undefined && target.record.owner !== tenant))
-        throw new CoveyError(
-          'not-found',
-          `Cannot link ${state.name} to ${request.target}: there is no such app.`,
-          {
-            hint: 'Deploy that app first.',
-          },
-        );
-      changed = withFields(changed, { links: withRequestedLink(changed, target, request) });
-    }
-    return changed;
+    const kept = (state.record.links ?? []).filter((link) =>
+      wanted.some((each) => isRequestedLink(state, link, each)),
+    );
+    return wanted
+      .filter((each) => !kept.some((link) => isRequestedLink(state, link, each)))
+      .reduce(
+        (changed, each) => withRequestedLink(changed, each, tenant),
+        withFields(state, { links: kept }),
+      );
   },
 });

@@ -6,20 +6,23 @@ import { projectOf } from '../../app/identity.ts';
 import { type AppLink, linkAddressOf } from '../../app/links.ts';
 import { clientAddressesOf } from '../../app/protection.ts';
 import { isTooSmallForFailover } from '../../app/protection-goal.ts';
-import { type AppRecord, deployDirectory } from '../../app/record.ts';
+import { type AppRecord, deployDirectory, type NamedRecord } from '../../app/record.ts';
 import { assertAddressListsUsable } from '../../cluster/address-rules.ts';
-import { appKeyWrites, appStateOf, loadAppKeys } from '../../cluster/app-state.ts';
+import { appKeyWrites, loadAppState } from '../../cluster/app-state.ts';
 import { reportedPeers } from '../../cluster/node-support.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { assertRulesSupported } from '../../cluster/rule-support.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
+import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { StreamHandler } from '../../rpc/handler.ts';
 import type { EngineContext } from '../context.ts';
 import { createPlanBuilder, type OperationName, type Step } from '../plan.ts';
 import { type AppOperation, runOperation } from './operation.ts';
-import type { OperationRequest } from './request.ts';
+import { streamMessages } from './progress.ts';
+import { commonRequestFields, type OperationRequest } from './request.ts';
 import { ruleChangeOf } from './rule-change.ts';
 
 export interface Configuration {
@@ -32,6 +35,8 @@ export interface Configuration {
   /** True to start the relays of the links even if they are unchanged. */
   startsRelays?: boolean;
 }
+
+type ChangeContext = WriteContext & { signal: AbortSignal };
 
 export const writeContextOf = (
   { caller, tenant }: Pick<AppOperation, 'caller' | 'tenant'>,
@@ -48,7 +53,7 @@ export async function changeAppState(
   kv: Pick<Kv, 'get'>,
   state: AppState,
   changes: Description,
-  context: WriteContext & { signal: AbortSignal },
+  context: ChangeContext,
 ): Promise<AppState> {
   const changed = await applySettingChanges(state, changes, context);
   const added = new Set(clientAddressesOf(changed.record)).difference(
@@ -61,30 +66,48 @@ export async function changeAppState(
   return changed;
 }
 
+/** Returns the handler of a call that only changes settings. See `configureApp`. */
+export function configurationHandler<Request extends { app: string; wait: boolean; planOnly: boolean }>(
+  deps: EngineContext,
+  setting: {
+    kindOf?(request: Request): OperationName;
+    validate?(request: Request, app: NamedRecord): void;
+    change(request: Request, state: AppState, context: ChangeContext): Configuration | Promise<Configuration>;
+  },
+): StreamHandler<Request, Progress> {
+  return (request, call) =>
+    streamMessages(async (emit) => {
+      const kind = setting.kindOf?.(request) ?? 'configure';
+      await configureApp(
+        deps,
+        { ...commonRequestFields(call, request, emit), app: request.app, kind },
+        (state, context) => setting.change(request, state, context),
+        (app) => setting.validate?.(request, app),
+      );
+    });
+}
+
 /**
  * Commits the state that `change` returns. Resolves to the records before and after, unless it is a dry run.
  * Errors: those of `runOperation` and of `change`.
+ * @param validate runs before the lock is acquired, so that a request that it rejects leaves no history
  */
 export async function configureApp(
   deps: EngineContext,
   request: OperationRequest & { kind: OperationName },
-  change: (
-    state: AppState,
-    context: WriteContext & { signal: AbortSignal },
-  ) => Configuration | Promise<Configuration>,
+  change: (state: AppState, context: ChangeContext) => Configuration | Promise<Configuration>,
+  validate?: (app: NamedRecord) => void,
 ): Promise<{ previous: AppRecord; original: AppRecord } | undefined> {
   const { app, kind, opens = [] } = request;
   // An unknown app leaves no lock and no history.
-  findApp(await loadRecords(deps.kv, request.signal), app);
+  const found = findApp(await loadRecords(deps.kv, request.signal), app);
+  validate?.(found);
   let committed: { previous: AppRecord; original: AppRecord } | undefined;
   await runOperation(deps, request, async (operation) => {
     const { signal } = operation;
     const [records, members] = [await loadRecords(deps.kv, signal), await deps.members()];
     const existing = findApp(records, app);
-    const before = {
-      ...appStateOf(existing, records.readable),
-      keys: await loadAppKeys(deps.kv, app, signal),
-    };
+    const before = await loadAppState(deps.kv, existing, records.readable, signal);
     const context = { ...writeContextOf(operation, members), signal };
     const configuration = await change(before, context);
     const { state: after, warnings = [], opensItsRules } = configuration;

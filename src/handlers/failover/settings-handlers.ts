@@ -4,9 +4,7 @@ import type { ClusterContext } from '../../cluster/context.ts';
 import { ifAvailable } from '../../cluster/memory.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
-import { configureApp } from '../../engine/operations/configure.ts';
-import { streamMessages } from '../../engine/operations/progress.ts';
-import { commonRequestFields } from '../../engine/operations/request.ts';
+import { configurationHandler } from '../../engine/operations/configure.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { failoverObstacleOf } from './readiness.ts';
 import { failoverTestRow, readFailoverTest } from './test-state.ts';
@@ -32,24 +30,15 @@ export function failoverHandler({
  * replica if one is missing.
  */
 export function setFailoverHandler(deps: EngineContext): RpcHandlers['Cluster']['SetFailover'] {
-  return (request, call) =>
-    streamMessages(async (emit) => {
-      const found = findApp(await loadRecords(deps.kv, call.signal), request.app);
-      const { name: app } = found;
-      // This is repeated under the lock. A request that fails here leaves no history.
-      changeProtectionGoal(found.record, request, false);
-      const operationRequest = {
-        ...commonRequestFields(call, request, emit),
-        app,
-        kind: 'configure',
-      } as const;
-      await configureApp(deps, operationRequest, (current, { isClusterTooSmall }) => {
-        const state = withGoal(current, request, isClusterTooSmall);
-        const { durable, failover } = state.record.protection_goal ?? {};
-        const [subject, isOn] = request.durable
-          ? ['durable writes', durable]
-          : ['automatic failover', failover];
-        return { state, title: `turn ${subject} ${isOn ? 'on' : 'off'}` };
-      });
-    });
+  return configurationHandler(deps, {
+    validate: (request, { record }) => changeProtectionGoal(record, request, false),
+    change: (request, current, { isClusterTooSmall }) => {
+      const state = withGoal(current, request, isClusterTooSmall);
+      const { durable, failover } = state.record.protection_goal ?? {};
+      const [subject, isOn] = request.durable
+        ? ['durable writes', durable]
+        : ['automatic failover', failover];
+      return { state, title: `turn ${subject} ${isOn ? 'on' : 'off'}` };
+    },
+  });
 }

@@ -1,5 +1,6 @@
 import { applySettingChanges, parseSettingChanges } from '../../app/description/apply.ts';
 import {
+  compareItems,
   compareSettings,
   concealSettings,
   effectiveSettingsOf,
@@ -10,7 +11,7 @@ import {
 import type { AppState, WriteContext } from '../../app/description/row.ts';
 import { type Description, SETTING_ROWS } from '../../app/description/table.ts';
 import { userSettingsOf } from '../../app/model.ts';
-import { appStateOf, loadAllAppKeys, loadAppKeys } from '../../cluster/app-state.ts';
+import { appStateOf, loadAllAppKeys, loadAppState } from '../../cluster/app-state.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { EngineContext } from '../../engine/context.ts';
 import { writeContextOf } from '../../engine/operations/configure.ts';
@@ -114,15 +115,7 @@ async function findChanges(
     ...blocked,
   });
   const stored = await loadSecrets(deps, state, context.secrets, context.signal);
-  const given = Object.keys(secrets);
-  const secretChange = {
-    key: 'secrets',
-    added: given.filter((name) => !stored.has(name)),
-    removed: [...stored.keys()].filter((name) => !given.includes(name)),
-    changed: given.filter((name) => stored.get(name)?.equals(secrets[name] ?? Buffer.alloc(0)) === false),
-  };
-  const { added, removed, changed: replaced } = secretChange;
-  return added.length + removed.length + replaced.length > 0 ? [...changes, secretChange] : changes;
+  return [...changes, ...compareItems('secrets', stored, new Map(Object.entries(secrets)))];
 }
 
 async function withValues(
@@ -163,10 +156,7 @@ async function loadSecrets(
 export function revealHandler(deps: DescribeDeps): RpcHandlers['Cluster']['Reveal'] {
   return async ({ app }, { signal }) => {
     const records = await loadRecords(deps.kv, signal);
-    const listed = {
-      ...appStateOf(findApp(records, app), records.readable),
-      keys: await loadAppKeys(deps.kv, app, signal),
-    };
+    const listed = await loadAppState(deps.kv, findApp(records, app), records.readable, signal);
     const state = await withValues(deps, listed, signal);
     return {
       settings: Buffer.from(JSON.stringify(storedSettingsOf(state))),

@@ -2,7 +2,7 @@
 import { declaredChanges, withDeclared } from '../../../app/description/apply.ts';
 import type { AppState } from '../../../app/description/row.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { appKeyWrites, appStateOf, loadAppKeys } from '../../../cluster/app-state.ts';
+import { appKeyWrites, appStateOf, loadAppState } from '../../../cluster/app-state.ts';
 import { assertAccessKept } from '../../../engine/operations/access-check.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import { changeAppState, writeContextOf } from '../../../engine/operations/configure.ts';
@@ -29,7 +29,7 @@ export async function withSettingChanges(
   );
   if (fromFile.length + Object.keys(spec.changes ?? {}).length === 0) return { record: declared.record };
 
-  const before = { ...declared, keys: await loadAppKeys(kv, app, signal) };
+  const before = await loadAppState(kv, declared, records.readable, signal);
   const context = { ...writeContextOf(operation, members), signal };
   // The compose file of a tenant's app has the tenant's limits, whoever deploys it.
   const ownerContext = { ...context, tenant: record.owner || undefined };
