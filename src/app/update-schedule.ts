@@ -49,14 +49,14 @@ export function updateScheduleOf(record: RecordFields): UpdateSchedule | undefin
   return { schedule, timezone, minAgeMs: parseInterval(minAge), rehearses };
 }
 
-/** The requested values as text. An empty one leaves its field unchanged. */
-export interface UpdateScheduleChange {
-  schedule: string;
-  zone: string;
-  minAge: string;
-  rehearse: string;
+/** The requested values as text. An empty or absent one leaves its field unchanged. */
+interface UpdateScheduleChange {
+  schedule?: string;
+  zone?: string;
+  minAge?: string;
+  rehearse?: string;
   /** Removes all overrides. */
-  asDeclared: boolean;
+  asDeclared?: boolean;
 }
 
 /**
@@ -65,7 +65,7 @@ export interface UpdateScheduleChange {
  */
 export function changeUpdateOverrides(
   record: RecordFields,
-  { schedule, zone, minAge, rehearse, asDeclared }: UpdateScheduleChange,
+  { schedule = '', zone, minAge, rehearse = '', asDeclared }: UpdateScheduleChange,
   now: number,
 ): UpdateOverrides {
   const hasValues = [schedule, zone, minAge, rehearse].some(Boolean);

@@ -29,16 +29,8 @@ const command = z.strictObject({ service: z.string().optional(), command: comman
 
 /** The schema of `x-covey.backup` in the compose file. */
 export const backupExtension = z.strictObject({
-  every: z
-    .string()
-    .superRefine(refineWith(parseBackupInterval))
-    .nullish()
-    .describe('The interval between backups, or "off".'),
-  keep: z
-    .string()
-    .superRefine(refineWith(parseRetention))
-    .nullish()
-    .describe('The retention pattern, such as "1d:1w:4w".'),
+  every: backupSchema.shape.every.describe('The interval between backups, or "off".'),
+  keep: backupSchema.shape.keep.describe('The retention pattern, such as "1d:1w:4w".'),
   exclude: z.array(z.string()).nullish().describe('Volumes, or paths in them, to omit from backups.'),
   before: command.nullish().describe('A command that runs before the snapshots are taken.'),
   after: command.nullish().describe('A command that cleans up after `before`.'),

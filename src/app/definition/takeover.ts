@@ -30,10 +30,8 @@ export function failoverLimits(record: {
 
 /** The schema of `x-covey.takeover` in the compose file. */
 export const takeoverExtension = z.strictObject({
-  after: z
-    .string()
+  after: takeoverSchema.shape.after
     .default(DEFAULT_FAILOVER_DELAY)
-    .superRefine(refineWith(parseDelay))
     .describe('How long the master must be unreachable before the replica takes over.'),
   'max-age': z
     .string({ error: 'must be the maximum age of the replicas, such as "1h"' })

@@ -16,16 +16,8 @@ import { FOLLOW_PREFIX } from '../keys.ts';
 import type { NamedRecord } from '../record.ts';
 import { gitSourceOf } from '../settings/settings.ts';
 import { deployCommandOf } from '../suggested-commands.ts';
-import { changeUpdateOverrides, type UpdateScheduleChange, updateScheduleOf } from '../update-schedule.ts';
+import { changeUpdateOverrides, updateScheduleOf } from '../update-schedule.ts';
 import { type AppState, defineSetting, unlessEmpty, type WriteContext, withFields } from './row.ts';
-
-const NO_UPDATE_CHANGE: UpdateScheduleChange = {
-  schedule: '',
-  zone: '',
-  minAge: '',
-  rehearse: '',
-  asDeclared: false,
-};
 
 const followOf = ({ name, keys }: AppState): Follow | undefined =>
   unlessInvalid(() => parseFollow(name, keys[FOLLOW_PREFIX] ?? ''));
@@ -47,7 +39,7 @@ function followKeyFor(
   if (follow?.report)
     parseGitApiUrl(follow.report, gitSourceOf(record).repo, { anyHost: tenant === undefined });
   const next = declaredFollow(progress, follow ? { ...record, follow, deployed_by: caller } : record);
-  return next && formatFollow({ ...next, ...(follow && { declared: undefined }) });
+  return next && formatFollow({ ...next, ...(follow && { declared: undefined, reportError: undefined }) });
 }
 
 /** An update deploys the running commit, as the user who last deployed the app. Errors: `refused`. */
@@ -102,9 +94,7 @@ export const AUTOMATION_ROWS = {
           }
         : { schedule: value === false ? 'off' : '', asDeclared: value === undefined };
       const reset = { ...state.record, update_overrides: null };
-      return withFields(state, {
-        update_overrides: changeUpdateOverrides(reset, { ...NO_UPDATE_CHANGE, ...change }, now),
-      });
+      return withFields(state, { update_overrides: changeUpdateOverrides(reset, change, now) });
     },
   }),
   follow: defineSetting({

@@ -15,14 +15,16 @@ import type { AppRecord, NamedRecord } from '../record.ts';
 
 const MAX_PORT_RULES = 100;
 
-/** Returns the rules with `rule`, which replaces one for the same port. Errors: `refused`. */
-export function withPortRule(
+/** Returns the rules in which these ports admit only the clients in `from`. Errors: `refused`. */
+export function withPortRules(
   app: string,
   rules: readonly PortProtectionRule[],
-  rule: PortProtectionRule,
+  ports: readonly number[],
+  from: string[],
 ): PortProtectionRule[] {
-  const others = rules.filter(({ port }) => port !== rule.port);
-  if (others.length < MAX_PORT_RULES) return [...others, rule].sort((a, b) => a.port - b.port);
+  const changed = ports.map((port) => ({ ...rules.find((rule) => rule.port === port), port, from }));
+  const all = [...rules.filter(({ port }) => !ports.includes(port)), ...changed];
+  if (all.length <= MAX_PORT_RULES) return all.sort((a, b) => a.port - b.port);
   throw new CoveyError(
     'refused',
     `${app} already has ${MAX_PORT_RULES} protected ports, which is the limit.`,
@@ -57,11 +59,7 @@ export function withPortAccess({ name: app, record }: NamedRecord, port: number,
   const ports = portsLike(record, port);
   if (from.length > 0) {
     assertProtectablePort(app, record, port);
-    const changed = ports.reduce((all, each) => {
-      const current = all.find((rule) => rule.port === each);
-      return withPortRule(app, all, { ...current, port: each, from });
-    }, rules);
-    return { ...record, port_protection: changed };
+    return { ...record, port_protection: withPortRules(app, rules, ports, from) };
   }
   if (rules.some((rule) => rule.port === port))
     return { ...record, port_protection: rules.filter((rule) => !ports.includes(rule.port)) };

@@ -64,14 +64,12 @@ export function nextRecord(input: {
     ...((codeVolumes.length > 0 || old?.code_volumes) && { code_volumes: codeVolumes }),
     schedules: schedulesOf(release.volumes),
     takeover: release.takeover ?? null,
-    ...((release.cron || existing?.record.cron) && { cron: release.cron ?? null }),
-    ...automationFields(release, existing?.record),
+    ...declaredFields(release, old),
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(preview && { trial: preview }),
     ...(stopped !== undefined && { stopped: stopForRelease({ stopped, ct: release.containers }) }),
     ...(input.importing && { importing: input.importing }),
     ...((input.settings || old?.settings) && { settings: resolvedSettings(input.settings, release) }),
-    ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),
     balanced: resolveBalancedNodes(release.balanced, master.name, members),
     check_urls: release.checkUrls,
     service_json: release.serviceJson || null,
@@ -90,14 +88,10 @@ function resolvedSettings(settings: AppSettings | undefined, { summary }: Releas
   return { ...settings, paths: summary?.resolvedPaths ?? settings.paths };
 }
 
-/**
- * Returns the fields `update` and `follow`, each only if it is or was set. Most apps use neither.
- */
-function automationFields({ update, follow }: Release, before: AppRecord | undefined): Partial<AppRecord> {
-  return {
-    ...((update || before?.update) && { update: update ?? null }),
-    ...((follow || before?.follow) && { follow: follow ?? null }),
-  };
+/** Returns the fields from `x-covey` that most apps do not use, each only if it is or was set. */
+function declaredFields(release: Release, old: AppRecord | undefined): Partial<AppRecord> {
+  const used = (['cron', 'update', 'follow', 'backup'] as const).filter((key) => release[key] || old?.[key]);
+  return Object.fromEntries(used.map((key) => [key, release[key] ?? null]));
 }
 
 /** Returns the release with the resources of its services on additional nodes added to `takes`. */

@@ -11,7 +11,7 @@ import {
   parseProtectedSite,
 } from '../../../app/protection.ts';
 import type { AppRecord } from '../../../app/record.ts';
-import { assertProtectablePort, portsLike, withPortRule } from '../../../app/rules/port-rules.ts';
+import { assertProtectablePort, portsLike, withPortRules } from '../../../app/rules/port-rules.ts';
 import { withRuleChange } from '../../../app/rules/site-rules.ts';
 import { assertAddressListsUsable } from '../../../cluster/address-rules.ts';
 import type { Kv } from '../../../consul/kv.ts';
@@ -40,12 +40,7 @@ export async function protectionWithRequested(
   for (const entry of protect) {
     const port = parseProtectedPort(entry);
     if (port !== undefined) {
-      for (const each of record ? portsLike(record, port) : [port])
-        portRules = withPortRule(app, portRules, {
-          ...portRules.find((rule) => rule.port === each),
-          port: each,
-          from,
-        });
+      portRules = withPortRules(app, portRules, record ? portsLike(record, port) : [port], from);
       continue;
     }
     const site = parseProtectedSite(entry);
