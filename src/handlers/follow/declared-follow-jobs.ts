@@ -9,7 +9,7 @@ const RETRY_MS = { first: 5_000, longest: 60_000 };
 /** Applies the compose file's `follow` setting on the app's master after each deploy. */
 export function declaredFollowJobs(deps: {
   node: string;
-  kv: Pick<Kv, 'get' | 'transaction' | 'remove'>;
+  kv: Pick<Kv, 'get' | 'transaction'>;
   follows: Pick<FollowWatcher, 'get'>;
 }): JobKind {
   const { node, kv, follows } = deps;

@@ -194,20 +194,18 @@ export async function deriveWebhookSecret(
 
 /** Applies the compose file's `x-covey.follow`, unless `covey app follow` has overridden it. */
 export async function followAsDeclared(
-  kv: Pick<Kv, 'get' | 'transaction' | 'remove'>,
+  kv: Pick<Kv, 'get' | 'transaction'>,
   { name: app, record }: Pick<ExistingRecord, 'name' | 'record'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const key = `${FOLLOW_PREFIX}${app}`;
-  const entry = await kv.get(key, { signal, consistent: true });
-  if (entry?.value === FOLLOW_DISABLED) return;
-  const before = entry && tryParseFollow(app, entry.value);
-  if (!before?.declared || record.follow) {
-    await changeFollow(kv, app, signal, (current) => declaredFollow(current, record));
-    return;
-  }
-  // The compose file no longer has the setting. The index protects a concurrent change.
-  await kv.remove(key, entry?.modifyIndex, signal);
+  const update = (entry: KvEntry | undefined): string | null | undefined => {
+    if (entry?.value === FOLLOW_DISABLED) return undefined;
+    const before = entry && tryParseFollow(app, entry.value);
+    // The compose file no longer has the setting.
+    if (before?.declared && !record.follow) return null;
+    return changedValueOf(entry, declaredFollow(before, record));
+  };
+  await updateKey(kv, `${FOLLOW_PREFIX}${app}`, update, { signal });
 }
 
 /** Asks the master to check for a new commit now. Does nothing if automatic deploys are off. */
@@ -264,11 +262,15 @@ export async function changeFollow(
   let next: Follow | undefined;
   const update = (entry: KvEntry | undefined) => {
     next = change(entry && tryParseFollow(app, entry.value));
-    const value = next && formatFollow(next);
-    return value === entry?.value ? undefined : value;
+    return changedValueOf(entry, next);
   };
   await updateKey(kv, `${FOLLOW_PREFIX}${app}`, update, { signal });
   return next;
+}
+
+function changedValueOf(entry: KvEntry | undefined, next: Follow | undefined): string | undefined {
+  const value = next && formatFollow(next);
+  return value === entry?.value ? undefined : value;
 }
 
 /** Treats an unreadable value as disabled. Each peer logs such a value elsewhere. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseFollow } from '../../../../src/app/follow.ts';
+import { FOLLOW_DISABLED, parseFollow } from '../../../../src/app/follow.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { FollowRequest__Output } from '../../../../src/generated/covey/v1/FollowRequest.ts';
 import {
@@ -233,4 +233,18 @@ it("uses the compose file's settings until the command overrides them, and again
   const plain = recordSchema.parse(fields);
   await followAsDeclared(kv, { name: 'shop', record: plain }, signal);
   expect(kv.entries.has('covey/follow/shop')).toBe(false);
+});
+
+it("the compose file's settings do not replace a concurrent `follow off`", async () => {
+  const { kv } = cluster();
+  const follow = { not_between: '', zone: '', report: '' };
+  const deployer = { name: 'bob', role: 'operator' };
+  const declared = recordSchema.parse({ ...JSON.parse(record), follow, deployed_by: deployer });
+  const get: typeof kv.get = async (key, options) => {
+    const entry = await kv.get(key, options);
+    if (!entry) kv.write(key, FOLLOW_DISABLED);
+    return entry;
+  };
+  await followAsDeclared({ ...kv, get }, { name: 'shop', record: declared }, call.signal);
+  expect(kv.entries.get('covey/follow/shop')?.value).toBe(FOLLOW_DISABLED);
 });
