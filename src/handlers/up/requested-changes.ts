@@ -9,7 +9,7 @@ import type { EngineContext } from '../../engine/context.ts';
 import { changeAppState, configureApp } from '../../engine/operations/configure.ts';
 import type { OperationRequest } from '../../engine/operations/request.ts';
 import type { UpRequest__Output as UpRequest } from '../../generated/covey/v1/UpRequest.ts';
-import { protectPreviews } from '../routes/index.ts';
+import { assertProtectionInEffect, protectPreviews } from '../routes/index.ts';
 
 /** The fields that do not ask for a deploy. */
 const NEUTRAL_FIELDS: readonly string[] = [
@@ -48,6 +48,7 @@ export async function configure(
     return { state, title: 'record the settings in Consul', warnings };
   });
   if (committed && changes.protect) await protectPreviews(deps, fields, committed);
+  if (committed && changes.protect?.length) await assertProtectionInEffect(deps, request.app, request.signal);
 }
 
 /** Returns the request with the nodes that its `settings` move the app to. */

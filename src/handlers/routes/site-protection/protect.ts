@@ -58,7 +58,7 @@ export function protectHandler(deps: EngineContext): RpcHandlers['Cluster']['Pro
       });
       if (isPublic || request.planOnly) return;
       if (committed && port === undefined) await protectPreviews(deps, operationRequest, committed);
-      await assertInEffect(deps, app, call.signal);
+      await assertProtectionInEffect(deps, app, call.signal);
     });
 }
 
@@ -100,7 +100,11 @@ const INSECURE_WARNING = createWarning('protection-bypassed', {
  * Checks that the nodes that serve the app have applied its record. An operation only warns about a
  * node that has not, but the caller must not believe that a public site is private.
  */
-async function assertInEffect(deps: EngineContext, app: string, signal: AbortSignal): Promise<void> {
+export async function assertProtectionInEffect(
+  deps: EngineContext,
+  app: string,
+  signal: AbortSignal,
+): Promise<void> {
   const current = await loadRecord(deps.kv, app, signal);
   if (current === undefined) return;
   const { record, index: generation } = current;

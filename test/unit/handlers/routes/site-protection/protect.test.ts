@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
+import type { Description } from '../../../../../src/app/description/table.ts';
 import { describeProtection } from '../../../../../src/app/protection.ts';
 import { matchesSitePassword } from '../../../../../src/app/rules/passwords.ts';
 import { joinObservers } from '../../../../../src/engine/operations/log.ts';
 import type { ProtectRequest__Output as ProtectRequest } from '../../../../../src/generated/covey/v1/ProtectRequest.ts';
 import { protectHandler } from '../../../../../src/handlers/routes/site-protection/protect.ts';
+import { configure } from '../../../../../src/handlers/up/requested-changes.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import { fakeContext } from '../../../../support/context.ts';
@@ -59,6 +61,12 @@ function createCluster({
   return {
     kv,
     stored,
+    set: (changes: Description) =>
+      configure(
+        context,
+        { app: 'shop', requestId: 'r1', by: 'anna', signal, emit: () => undefined },
+        changes,
+      ),
     protect: (request: Partial<ProtectRequest>) =>
       Array.fromAsync(protectHandler(context)({ ...defaults, ...request }, call)),
   };
@@ -233,4 +241,10 @@ test.each<Partial<ProtectRequest>>([
   await protect({ site: 'a.com' });
   await protect({ site: 'b.com', ...either });
   await expect(protect(request)).rejects.toThrow('a newer version of covey on n1');
+});
+
+test('a change of the setting `protect` fails if the master cannot confirm its rules', async () => {
+  const { set, stored } = createCluster({ isMasterDown: true });
+  await expect(set({ protect: [{ site: 'a.com' }] })).rejects.toThrow('may still be public');
+  expect((await stored()).protection).toMatchObject([{ site: 'a.com' }]);
 });
