@@ -2,7 +2,6 @@
 import { type Command, Option } from 'commander';
 import type { Progress__Output as Progress } from '../../generated/covey/v1/Progress.ts';
 import type { Rehearsal } from '../../generated/covey/v1/Rehearsal.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import type { RpcMethod } from '../../rpc/proto.ts';
 import { askForConfirmation, runOperationOnPeer } from '../operate.ts';
 import { print } from '../output.ts';
@@ -42,15 +41,10 @@ export async function rehearseAndConfirm<Request extends RehearsedRequest>(
   request: Request,
   { yes = false, keep = false }: RehearsalFlags,
 ): Promise<{ rehearsalId: string } | undefined> {
-  // A peer that does not support rehearsals then only returns a plan.
   const rehearsed = { ...request, rehearsal: {}, planOnly: true };
   const { outcome } = await runOperationOnPeer(session, method, rehearsed, { hasSteps: false });
-  if (!outcome)
-    throw new CoveyError('refused', 'The peer is too old for `--rehearse`.', {
-      hint: 'Nothing was changed. Finish the upgrade of the cluster, and run the command again.',
-    });
   // An update finds no newer images.
-  if (!outcome.rehearsal) return undefined;
+  if (!outcome?.rehearsal) return undefined;
   if (keep) await keepRehearsal(session, { ...outcome.rehearsal, app: outcome.app });
   const canAsk = process.stdin.isTTY && !session.json;
   if (yes || (canAsk && (await askForConfirmation(`Deploy the tested release of ${outcome.app}?`, session))))

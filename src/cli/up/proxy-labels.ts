@@ -1,7 +1,6 @@
 import { parseClientAddresses } from '../../app/client-addresses.ts';
 import { parseEntranceNames } from '../../app/entrances/names.ts';
 import { assertProtectFlagsComplete, parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { listApps } from '../names/resolve.ts';
 import { print } from '../output.ts';
@@ -15,13 +14,10 @@ export interface LabelFlags {
   open?: string[];
 }
 
+export type LabelChanges = Omit<LabelFlags, 'ignoreLabel'> & { ignoreLabels?: string[] };
+
 /** Returns the fields of an `Up` request for these flags. Errors: `invalid`. */
-export function labelChangesOf(flags: LabelFlags): {
-  protect?: string[];
-  protectFrom?: string[];
-  ignoreLabels?: string[];
-  open?: string[];
-} {
+export function labelChangesOf(flags: LabelFlags): LabelChanges {
   assertProtectFlagsComplete(flags.protect ?? [], flags.protectFrom ?? []);
   const parseTarget = (text: string) => parseProtectedPort(text)?.toString() ?? parseProtectedSite(text);
   return {
@@ -32,28 +28,18 @@ export function labelChangesOf(flags: LabelFlags): {
   };
 }
 
-/**
- * Prints how to open the sites and ports of `--protect`. A tenant does not see the nodes' versions, so
- * this also checks that the peer has stored the rules.
- * @throws CoveyError `failed`
- */
+/** Prints how to open the sites of `--protect`. */
 export async function reportProtectedSites(
   session: CliSession,
   app: string,
   sites: readonly string[] = [],
   from: readonly string[] = [],
 ): Promise<void> {
-  if (sites.length === 0) return;
+  if (sites.length === 0 || session.json) return;
   const { protections = [] } = (await listApps(session)).find(({ name }) => name === app) ?? {};
   const fromFlags = from.map((entry) => ` --from ${shellQuote(entry)}`).join('');
   const commandFor = (site: string) => `\`covey domain protect ${app} ${shellQuote(site)}${fromFlags}\``;
   const rules = protections.filter((rule) => sites.includes(protectedTargetOf(rule)));
-  const open = sites.filter((site) => !rules.some((rule) => protectedTargetOf(rule) === site));
-  if (open.length > 0)
-    throw new CoveyError('failed', `${app} is deployed, but the peer has not protected ${open.join(', ')}.`, {
-      hint: `Run ${open.map(commandFor).join(' and ')}.`,
-    });
-  if (session.json) return;
   const withSignIn = rules.filter((rule) => rule.method === 'sign-in' && rule.from.length === 0);
   if (withSignIn.length === 0) return;
   for (const { site } of withSignIn)

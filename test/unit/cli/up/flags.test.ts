@@ -26,12 +26,12 @@ it.each([
   expect(selectProject(flags, undefined)).toEqual({ path, files, profiles: [] });
 });
 
-it.each([[{ data: ['./a'], cache: ['./a'] }], [{ publish: [22], unpublish: [22] }]])(
-  'the contradictory flags %j are rejected',
-  (flags) => {
-    expect(() => routeAndPathChangesOf(flags)).toThrow('cannot be used together');
-  },
-);
+it.each([
+  [{ data: ['./a'], cache: ['./a'] }, './a is specified twice, as "data" and as "cache".'],
+  [{ publish: [22], unpublish: [22] }, 'Port 22 cannot be both opened and closed.'],
+])('the contradictory flags %j are rejected', (flags, message) => {
+  expect(() => routeAndPathChangesOf(flags)).toThrow(message);
+});
 
 it('a value may contain "=", and an invalid argument is not quoted in the error', () => {
   expect(parseAssignment('URL=a=b')).toEqual({ name: 'URL', value: 'a=b' });
