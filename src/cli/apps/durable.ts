@@ -1,12 +1,9 @@
 import { Argument, Command } from 'commander';
-import type { FailoverSettings__Output as FailoverSettings } from '../../generated/covey/v1/FailoverSettings.ts';
-import type { SetFailoverRequest } from '../../generated/covey/v1/SetFailoverRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { resolveAppName } from '../names/resolve.ts';
-import { runOperationOnPeer } from '../operate.ts';
-import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP } from '../options.ts';
+import { addConfigureFlags, runConfiguration } from '../configure.ts';
+import { APP_HELP, collectRepeatedOption } from '../options.ts';
 import { print } from '../output.ts';
-import { type CliSession, withPeer } from '../session.ts';
+import type { CliSession } from '../session.ts';
 import { durableLines } from './failover-text.ts';
 
 const help = `
@@ -23,12 +20,10 @@ Examples:
 interface Options {
   path?: string[];
   except?: string[];
-  plan?: boolean;
-  wait?: boolean;
 }
 
 export function durableCommand(): Command {
-  return new Command('durable')
+  const command = new Command('durable')
     .description('confirm writes only after the replica has them')
     .argument('<app>', APP_HELP)
     .addArgument(
@@ -39,39 +34,21 @@ export function durableCommand(): Command {
       '--except <path>',
       'treat no request below this path as a write (repeatable)',
       collectRepeatedOption,
-    )
-    .option('--plan', PLAN_HELP)
-    .option('--wait', WAIT_HELP)
-    .addHelpText('after', help)
-    .action((name: string, durable: string, options: Options, command: Command) =>
-      withPeer(command, async (session) => {
-        const {
-          path: durablePaths = [],
-          except: durableExcept = [],
-          plan: planOnly = false,
-          wait = false,
-        } = options;
-        const app = await resolveAppName(name, session);
-        await setDurable(session, { app, durable, durablePaths, durableExcept, planOnly, wait });
-      }),
     );
+  return addConfigureFlags(command)
+    .addHelpText('after', help)
+    .action((name: string, durable: string, { path = [], except = [] }: Options) => {
+      const fields = { durable, durablePaths: path, durableExcept: except };
+      return runConfiguration(command, name, clusterMethods.SetFailover, () => fields, printDurable);
+    });
 }
 
-async function setDurable(session: CliSession, request: SetFailoverRequest & { app: string }): Promise<void> {
-  const { app, planOnly } = request;
-  await runOperationOnPeer(session, clusterMethods.SetFailover, request);
-  if (planOnly) return;
-  const settings = await loadSettings(session, app);
-  if (session.json || !settings) return;
+async function printDurable({ connection, signal }: CliSession, app: string): Promise<void> {
+  const { settings } = await connection.call(clusterMethods.Failover, { app }, { signal });
+  if (!settings) return;
   print(
     settings.durable
       ? ['durable writes:', ...durableLines(settings).map((line) => `  ${line}`)].join('\n')
       : 'durable writes: off',
   );
 }
-
-const loadSettings = async (
-  { connection, signal }: CliSession,
-  app: string,
-): Promise<FailoverSettings | null> =>
-  (await connection.call(clusterMethods.Failover, { app }, { signal })).settings;

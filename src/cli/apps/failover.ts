@@ -3,10 +3,11 @@ import { Command } from 'commander';
 import type { FailoverReply__Output as FailoverReply } from '../../generated/covey/v1/FailoverReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { addConfigureFlags, runConfiguration } from '../configure.ts';
 import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { findDeployedApp, resolveAppName } from '../names/resolve.ts';
-import { type ConfirmationOptions, runOperationCommand, runOperationOnPeer } from '../operate.ts';
-import { APP_HELP, PLAN_HELP, switchOf, WAIT_HELP } from '../options.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { APP_HELP, switchOf } from '../options.ts';
 import { print, printJson, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import { showOperationProgress } from '../show-progress.ts';
@@ -65,13 +66,14 @@ export function showFailoverCommand(): Command {
     .description("show an app's failover settings and its last test")
     .argument('[app]', OPTIONAL_APP_HELP)
     .addHelpText('after', '\nExample:\n  covey failover show shop')
-    .action(async (typed: string | undefined, options: Options, command: Command) =>
-      showOrConfigure(await appOrDefault(typed, command), undefined, options, command),
-    );
+    .action(async (typed: string | undefined, _: object, command: Command) => {
+      const name = await appOrDefault(typed, command);
+      await withPeer(command, async (session) => printFailover(session, await resolveAppName(name, session)));
+    });
 }
 
 export function setFailoverCommand(state: 'on' | 'off'): Command {
-  return new Command(state)
+  const command = new Command(state)
     .description(`turn an app's automatic failover ${state}`)
     .argument('<app>', APP_HELP)
     .option(
@@ -83,13 +85,15 @@ export function setFailoverCommand(state: 'on' | 'off'): Command {
       'do not fail over to an older replica (default: 3 replication intervals, at least 15m)',
     )
     .option('--rebuild', 'replace a missing replica automatically (default with `on`)')
-    .option('--no-rebuild', 'leave the choice of a new replica to the operator')
-    .option('--plan', PLAN_HELP)
-    .option('--wait', WAIT_HELP)
+    .option('--no-rebuild', 'leave the choice of a new replica to the operator');
+  return addConfigureFlags(command)
     .addHelpText('after', switchHelp[state])
-    .action((name: string, options: Options, command: Command) =>
-      showOrConfigure(name, state, options, command),
-    );
+    .action((name: string, { after = '', maxAge = '', rebuild }: Options) => {
+      const fields = { failover: state, rebuild: switchOf(rebuild), after, maxAge };
+      // The lease and the replica follow a change only a moment later.
+      const report = (session: CliSession, app: string) => printFailover(session, app, { obstacle: '' });
+      return runConfiguration(command, name, clusterMethods.SetFailover, () => fields, report);
+    });
 }
 
 export function testFailoverCommand(): Command {
@@ -102,44 +106,22 @@ export function testFailoverCommand(): Command {
 }
 
 export function failoverNowCommand(): Command {
-  return new Command('now')
+  const command = new Command('now')
     .description('fail an app over to its replica, because its master is lost')
     .argument('<app>', APP_HELP)
-    .option('--yes', 'skip the confirmation')
-    .option('--plan', PLAN_HELP)
-    .option('--wait', WAIT_HELP)
-    .addHelpText('after', nowHelp)
-    .action(failOverNow);
+    .option('--yes', 'skip the confirmation');
+  return addConfigureFlags(command).addHelpText('after', nowHelp).action(failOverNow);
 }
 
-async function showOrConfigure(
-  name: string,
-  state: string | undefined,
-  options: Options,
-  command: Command,
+async function printFailover(
+  session: CliSession,
+  app: string,
+  shown?: Partial<FailoverReply>,
 ): Promise<void> {
-  const { after = '', maxAge = '', rebuild, plan = false, wait = false } = options;
-  await withPeer(command, async (session) => {
-    const { connection, signal, json } = session;
-    const app = await resolveAppName(name, session);
-    if (state !== undefined) {
-      const request = {
-        app,
-        failover: state,
-        rebuild: switchOf(rebuild),
-        after,
-        maxAge,
-        wait,
-        planOnly: plan,
-      };
-      await runOperationOnPeer(session, clusterMethods.SetFailover, request);
-      if (plan || json) return;
-    }
-    const reply = await connection.call(clusterMethods.Failover, { app }, { signal });
-    if (json) printJson(reply);
-    // The lease and the replica follow a change only a moment later.
-    else print(await session.shorten(replyText(state ? { ...reply, obstacle: '' } : reply)));
-  });
+  const { connection, signal, json } = session;
+  const reply = await connection.call(clusterMethods.Failover, { app }, { signal });
+  if (json) printJson(reply);
+  else print(await session.shorten(replyText({ ...reply, ...shown })));
 }
 
 function testFailover(name: string, { every }: Options, command: Command): Promise<void> {

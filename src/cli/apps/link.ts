@@ -2,11 +2,10 @@ import { Command } from 'commander';
 import type { AppLink__Output as AppLink } from '../../generated/covey/v1/AppLink.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { addConfigureFlags, runConfiguration } from '../configure.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { runOperationOnPeer } from '../operate.ts';
-import { APP_HELP, PLAN_HELP, WAIT_HELP } from '../options.ts';
+import { APP_HELP } from '../options.ts';
 import { print, sanitizeLine } from '../output.ts';
-import { withPeer } from '../session.ts';
 
 const linkHelp = `
 The app's containers then reach the port at SERVICE.TARGET.internal, on
@@ -26,11 +25,6 @@ Examples:
 
 const PORT_HELP = 'the port in the container, as PORT or SERVICE:PORT';
 
-interface Options {
-  plan?: boolean;
-  wait?: boolean;
-}
-
 interface ServicePort {
   service: string;
   port: number;
@@ -45,73 +39,49 @@ function parseServicePort(text: string): ServicePort {
   });
 }
 
-const withOptions = (command: Command): Command =>
-  command.option('--plan', PLAN_HELP).option('--wait', WAIT_HELP);
-
 export function linkCommand(): Command {
-  return withOptions(new Command('link'))
+  return addConfigureFlags(new Command('link'))
     .description('let an app reach a port of another app, on any node')
     .argument('<app>', APP_HELP)
     .argument('<target>', 'app that has the port: its full or short name')
     .argument('<port>', PORT_HELP)
     .addHelpText('after', linkHelp)
-    .action(
-      (
-        name: string,
-        typed: string,
-        text: string,
-        { plan = false, wait = false }: Options,
-        command: Command,
-      ) =>
-        withPeer(command, async (session) => {
-          const { connection, signal, json } = session;
-          const to = parseServicePort(text);
-          const [app, target] = [await resolveAppName(name, session), await resolveAppName(typed, session)];
-          await runOperationOnPeer(session, clusterMethods.Link, {
-            app,
-            target,
-            ...to,
-            wait,
-            planOnly: plan,
-          });
-          if (plan || json) return;
+    .action((name: string, typed: string, text: string, _: object, command: Command) =>
+      runConfiguration(
+        command,
+        name,
+        clusterMethods.Link,
+        async (session) => ({ ...parseServicePort(text), target: await resolveAppName(typed, session) }),
+        async ({ connection, signal }, app, to) => {
           const reply = await connection.call(clusterMethods.App, { app }, { signal });
           const isRequested = (link: AppLink) =>
             !link.isTargetGone &&
-            link.target === target &&
+            link.target === to.target &&
             link.port === to.port &&
-            ['', link.service].includes(to.service);
+            ['', link.service].includes(to.service ?? '');
           for (const { host, port } of reply.app?.links.filter(isRequested) ?? [])
             print(sanitizeLine(`${name} reaches ${typed} at ${host}:${port}.`));
-        }),
+        },
+      ),
     );
 }
 
 export function unlinkCommand(): Command {
-  return withOptions(new Command('unlink'))
+  return addConfigureFlags(new Command('unlink'))
     .description("remove an app's links to another app")
     .argument('<app>', APP_HELP)
     .argument('<target>', 'app that has the port: its full or short name')
     .argument('[port]', `${PORT_HELP} (default: all links to the target)`)
     .addHelpText('after', unlinkHelp)
-    .action(
-      (
-        name: string,
-        typed: string,
-        text: string | undefined,
-        { plan = false, wait = false }: Options,
-        command: Command,
-      ) =>
-        withPeer(command, async (session) => {
-          const to = text === undefined ? {} : parseServicePort(text);
-          const app = await resolveAppName(name, session);
-          const target = await resolveAppName(typed, session).catch((thrown) => {
-            // The target may have been destroyed.
-            if (asCoveyError(thrown).code === 'not-found') return typed;
-            throw thrown;
-          });
-          const request = { app, target, ...to, remove: true, wait, planOnly: plan };
-          await runOperationOnPeer(session, clusterMethods.Link, request);
-        }),
+    .action((name: string, typed: string, text: string | undefined, _: object, command: Command) =>
+      runConfiguration(command, name, clusterMethods.Link, async (session) => {
+        const to = text === undefined ? {} : parseServicePort(text);
+        const target = await resolveAppName(typed, session).catch((thrown) => {
+          // The target may have been destroyed.
+          if (asCoveyError(thrown).code === 'not-found') return typed;
+          throw thrown;
+        });
+        return { target, ...to, remove: true };
+      }),
     );
 }

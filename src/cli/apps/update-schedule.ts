@@ -3,18 +3,16 @@ import { type Command, Option } from 'commander';
 import { CoveyError } from '../../lib/errors.ts';
 import { updateScheduleText } from '../../lib/update-schedule-text.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { resolveAppName } from '../names/resolve.ts';
-import { type ConfirmationOptions, runOperationOnPeer } from '../operate.ts';
+import { runConfiguration } from '../configure.ts';
 import { print, sanitizeLine } from '../output.ts';
-import { withPeer } from '../session.ts';
+import type { CliSession } from '../session.ts';
 
-interface UpdateScheduleOptions extends ConfirmationOptions {
+interface UpdateScheduleOptions {
   schedule?: string;
   zone?: string;
   minAge?: string;
   rehearseFirst?: string;
   asDeclared?: boolean;
-  wait?: boolean;
   requestId?: string;
 }
 
@@ -46,22 +44,18 @@ export async function scheduleUpdates(
   options: UpdateScheduleOptions,
   command: Command,
 ): Promise<void> {
-  const { schedule, minAge, rehearseFirst: rehearse, asDeclared, wait } = options;
+  const { schedule, minAge, rehearseFirst: rehearse, asDeclared } = options;
   // The peer reads an empty value as "unchanged", which would hide an unset variable in a script.
   if ([schedule, options.zone, minAge].includes(''))
     throw new CoveyError('invalid', '`--schedule`, `--zone` and `--min-age` must not be empty.');
   const setsTimes = schedule !== undefined && schedule !== 'off';
   const zone = options.zone ?? (setsTimes ? Intl.DateTimeFormat().resolvedOptions().timeZone : '');
   const requestId = options.requestId || randomUUID();
-  const request = { schedule, zone, minAge, rehearse, asDeclared, wait, requestId, planOnly: options.plan };
-  await withPeer(command, async (session) => {
-    const { connection, signal, json } = session;
-    const app = await resolveAppName(name, session);
-    await runOperationOnPeer(session, clusterMethods.ScheduleUpdates, { ...request, app });
-    if (options.plan || json) return;
-    const updates = (await connection.call(clusterMethods.App, { app }, { signal })).app?.updates;
-    print(
-      updates ? `Updates run ${sanitizeLine(updateScheduleText(updates))}.` : 'Scheduled updates are off.',
-    );
-  });
+  const fields = { schedule, zone, minAge, rehearse, asDeclared, requestId };
+  await runConfiguration(command, name, clusterMethods.ScheduleUpdates, () => fields, printSchedule);
+}
+
+async function printSchedule({ connection, signal }: CliSession, app: string): Promise<void> {
+  const updates = (await connection.call(clusterMethods.App, { app }, { signal })).app?.updates;
+  print(updates ? `Updates run ${sanitizeLine(updateScheduleText(updates))}.` : 'Scheduled updates are off.');
 }

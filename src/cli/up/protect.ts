@@ -1,13 +1,13 @@
 import { Command, Option } from 'commander';
 import { parseClientAddresses } from '../../app/client-addresses.ts';
 import { parseProtectedPort, parseProtectedSite } from '../../app/protection.ts';
-import type { ProtectRequest } from '../../generated/covey/v1/ProtectRequest.ts';
 import { EVERY_SITE } from '../../render/protection.ts';
 import { assertProtectSupported } from '../../rpc/peer-support.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { addConfigureFlags, runConfiguration } from '../configure.ts';
 import { listApps, resolveAppName } from '../names/resolve.ts';
 import { runOperationOnPeer } from '../operate.ts';
-import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP } from '../options.ts';
+import { APP_HELP, collectRepeatedOption } from '../options.ts';
 import { print, sanitizeLine } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
 import {
@@ -46,12 +46,9 @@ Examples:
   covey domain unprotect shop /webhook --public
   covey domain unprotect shop 5432`;
 
-interface OperationOptions {
+interface ProtectOptions extends SiteAccessFlags {
   plan?: boolean;
   wait?: boolean;
-}
-
-interface ProtectOptions extends SiteAccessFlags, OperationOptions {
   from?: string[];
   both?: boolean;
   either?: boolean;
@@ -64,11 +61,9 @@ interface ProtectOptions extends SiteAccessFlags, OperationOptions {
 const LOGIN_OPTIONS = ['signIn', 'password', 'askPassword'];
 
 function siteCommand(name: string): Command {
-  return new Command(name)
+  return addConfigureFlags(new Command(name))
     .argument('<app>', APP_HELP)
-    .argument('[site]', 'HOST[/PATH], /PATH on all hosts, or a TCP port (default: all sites of the app)')
-    .option('--plan', PLAN_HELP)
-    .option('--wait', WAIT_HELP);
+    .argument('[site]', 'HOST[/PATH], /PATH on all hosts, or a TCP port (default: all sites of the app)');
 }
 
 export function protectCommand(): Command {
@@ -119,8 +114,11 @@ export function protectCommand(): Command {
           ...((both || either) && { requiresBoth: Boolean(both) }),
           ...(exception !== undefined && { exception }),
         };
-        await changeAccess(session, { app, site, from, replace, ...fields, ...requested }, options);
-        if (options.plan) return;
+        const change = { app, site, from, replace, ...fields, ...requested };
+        const { plan: planOnly = false, wait = false } = options;
+        await assertProtectSupported(session, change);
+        await runOperationOnPeer(session, clusterMethods.Protect, { ...change, wait, planOnly });
+        if (planOnly) return;
         // The password is shown only once, so no further call may precede it.
         if (access === undefined) printSiteLogin(requested, options, session);
         if (session.json) return;
@@ -149,30 +147,19 @@ export function unprotectCommand(): Command {
     .option('--public', 'open the site to everyone although a wider rule covers it, as for a webhook')
     .description("make an app's protected sites, or one of its ports, public")
     .addHelpText('after', unprotectHelp)
-    .action(
-      async (
-        name: string,
-        site: string | undefined,
-        options: OperationOptions & { public?: boolean },
-        command: Command,
-      ) => {
-        await withPeer(command, async (session) => {
-          const app = await resolveAppName(name, session);
-          const exception = options.public && { exception: true };
-          await changeAccess(session, { app, site: site ?? '', access: 'public', ...exception }, options);
-          if (!options.plan && !session.json) await printRules(session, app, 'Still protected');
-        });
-      },
+    .action((name: string, site: string | undefined, options: { public?: boolean }, command: Command) =>
+      runConfiguration(
+        command,
+        name,
+        clusterMethods.Protect,
+        async (session, app) => {
+          const change = { site: site ?? '', access: 'public', ...(options.public && { exception: true }) };
+          await assertProtectSupported(session, { ...change, app });
+          return change;
+        },
+        (session, app) => printRules(session, app, 'Still protected'),
+      ),
     );
-}
-
-async function changeAccess(
-  session: CliSession,
-  change: ProtectRequest,
-  { plan = false, wait = false }: OperationOptions,
-): Promise<void> {
-  await assertProtectSupported(session, change);
-  await runOperationOnPeer(session, clusterMethods.Protect, { ...change, wait, planOnly: plan });
 }
 
 /** Prints the rules that the app has now, because a command combines with the existing ones. */
