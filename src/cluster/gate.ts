@@ -1,19 +1,14 @@
-import { z } from 'zod';
-import { operationDraft, parseOperations } from '../app/history.ts';
 import {
   APP_PREFIX,
-  JOURNAL_PREFIX,
   LAST_KNOWN_PREFIX,
   MAINTENANCE_MARK,
   MAINTENANCE_PREFIX,
-  OPERATIONS_PREFIX,
   RELEASES_PREFIX,
 } from '../app/keys.ts';
 import {
   chooseRecordSource,
   formatLastKnown,
   type KnownAppState,
-  lastRevision,
   parseLastKnown,
 } from '../app/last-known.ts';
 import {
@@ -24,7 +19,6 @@ import {
 } from '../app/maintenance.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import { changedRange } from '../lib/incremental.ts';
-import { readJson } from '../lib/json.ts';
 import type { Logger } from '../lib/logger.ts';
 import { retry } from '../lib/retry.ts';
 import { createWatched } from '../lib/watched.ts';
@@ -188,7 +182,7 @@ export function createRecordGate(
 }
 
 /**
- * Publishes an authoritative record to all nodes, or a tombstone if its app was destroyed. Returns
+ * Publishes an authoritative record to all nodes, or a tombstone for a deleted stray key. Returns
  * whether a record was published. If the write is rejected, another node or an operation has
  * written first, and the watch delivers that change.
  */
@@ -198,51 +192,20 @@ async function publishLastKnown(
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   const { known: record, index: instead } = unpublished;
-  const destroyed = instead === 0 ? await findUnmarkedDestroy(kv, unpublished, signal) : undefined;
-  const known = destroyed === undefined ? { record, instead } : { destroyed };
+  const isStray = instead === 0 && (await isStrayKey(kv, unpublished, signal));
+  const known = isStray ? { destroyed: 0 } : { record, instead };
   const { ok } = await kv.transaction(publishWrites(unpublished, known), signal);
-  return ok && destroyed === undefined;
+  return ok && !isStray;
 }
 
-/**
- * Returns the last revision of an app that a peer of version 0.1.0 has destroyed, or undefined if
- * the app was not destroyed. That version writes no tombstone, so the only evidence is the journal
- * and, once the destroy has finished, the history. Returns 0 for a stray key that never was an app,
- * so that deleting the key removes it for good.
- */
-async function findUnmarkedDestroy(
+/** Returns whether a key never was an app, so that deleting it removes it for good. */
+async function isStrayKey(
   kv: Pick<Kv, 'get'>,
   { app, known }: UnpublishedRecord,
   signal = new AbortController().signal,
-): Promise<number | undefined> {
-  const last = readApp(app, known, 0);
-  if (!('record' in last)) {
-    const releases = await kv.get(`${RELEASES_PREFIX}${app}`, { signal, consistent: true });
-    return releases === undefined && !known.includes('repo_url') ? 0 : undefined;
-  }
-  const revision = lastRevision(last.record);
-  const key = `${OPERATIONS_PREFIX}${app}`;
-  const journal = await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true });
-  const { committed, draft } = (journal && readJson(journal.value, journalSummarySchema)) ?? {};
-  // Read the history after the journal: it is written as soon as the journal is deleted.
-  const history = await kv.get(key, { signal, consistent: true });
-  const lastDone =
-    history &&
-    parseHistoryOrEmpty(key, history.value).findLast(({ outcome, light }) => outcome === 'done' && !light);
-  const isDestroy = (one: { operation: string; begun: number } | undefined) =>
-    one?.operation === 'destroy' && one.begun > revision;
-  return (committed && isDestroy(draft)) || isDestroy(lastDone) ? revision : undefined;
-}
-
-/** The journal's fields that describe the operation as a whole. Only recovery needs its steps. */
-const journalSummarySchema = z.object({ committed: z.boolean(), draft: operationDraft.optional() });
-
-function parseHistoryOrEmpty(key: string, history: string): ReturnType<typeof parseOperations> {
-  try {
-    return parseOperations(key, history);
-  } catch {
-    return []; // an unreadable history cannot show that the app was destroyed
-  }
+): Promise<boolean> {
+  if ('record' in readApp(app, known, 0) || known.includes('repo_url')) return false;
+  return (await kv.get(`${RELEASES_PREFIX}${app}`, { signal, consistent: true })) === undefined;
 }
 
 /** Consul's limit of 64 operations per transaction, minus one for the marker. */

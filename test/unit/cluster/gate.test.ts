@@ -134,50 +134,15 @@ it("reads return the newest record, whether Consul's or this node's copy is outd
   expect(await reading.get('app/wiki')).toBeUndefined();
 });
 
-it('drops an app that a peer of version 0.1.0 destroyed without writing a tombstone', async () => {
+it('flags a view whose conflicts are not published yet, so that the node starts no apps', async () => {
   const { kv, node } = cluster();
-  const destroy = { operation: 'destroy', by: 'ann', begun: 6 };
-  const history = (begun: number, ...after: object[]) =>
-    JSON.stringify({
-      operations: [{ ...destroy, begun }, ...after].map((each) => ({
-        id: 'r',
-        coordinator: 'n1',
-        ended: 9,
-        outcome: 'done',
-        pending: false,
-        ...each,
-      })),
-    });
-  const apps = ['blog', 'shop', 'wiki', 'news'];
-  for (const app of apps) kv.write(`app/${app}`, record(5, 'n1'));
+  kv.write('app/shop', record(5, 'n1'));
   const poll = node();
-  const remembered = (await poll()).apps;
-  for (const app of apps) await kv.remove(`app/${app}`);
-  const journal = {
-    operation: 'destroy',
-    requestId: 'r',
-    coordinator: 'n1',
-    steps: [],
-    begun: [],
-    results: {},
-  };
-  kv.write(
-    'covey/journal/blog',
-    JSON.stringify({ ...journal, committed: true, revision: 1, draft: destroy }),
-  );
-  kv.write('covey/history/shop', history(6));
-  // These apps were deployed again after the destroy, and then Consul lost their records.
-  kv.write('covey/history/wiki', history(4));
-  kv.write('covey/history/news', history(6, { operation: 'deploy', by: 'ann', begun: 7 }));
-  // The flag keeps a node from starting apps until the conflicts are published.
-  expect(await node({ apps: remembered, maintenance: [], members: [] })()).toMatchObject({ isUntold: true });
-  expect((await withLastKnownRecords(kv, () => remembered).list('app/')).map(({ key }) => key)).toEqual([
-    'app/news',
-    'app/wiki',
-  ]);
-  const now = await poll();
-  expect([mastersOf(now), now.isUntold]).toEqual([{ 'app/news': 'n1', 'app/wiki': 'n1' }, false]);
-  expect((await kv.get('covey/known/blog'))?.value).toBe(formatLastKnown({ destroyed: 5 }));
+  await poll();
+  await kv.remove('app/shop');
+  expect(await poll()).toMatchObject({ isUntold: true });
+  await expectPublished(kv, 1);
+  expect(await poll()).toMatchObject({ isUntold: false });
 });
 
 /** Returns a node's view after `app/shop` was given this unreadable value and then deleted. */
