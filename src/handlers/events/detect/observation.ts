@@ -69,13 +69,8 @@ const LOST_AFTER_MS = 5_000;
 /**
  * Returns the lost members, each with the source of that verdict. Consul's member states are
  * ignored while Consul is unreachable, because they are stale.
- * @param timeoutMs defaults to the value for reported events. 0 includes the nodes that may turn
- * out to be lost.
  */
-export function lostNodes(
-  observation: ClusterObservation,
-  timeoutMs = LOST_AFTER_MS,
-): ReadonlyMap<string, NodeLossCause> {
+export function lostNodes(observation: ClusterObservation): ReadonlyMap<string, NodeLossCause> {
   const failed = presentMembers(observation).filter(
     ({ state }) => state === 'failed' && observation.isConsulReachable,
   );
@@ -90,7 +85,7 @@ export function lostNodes(
     if (reports.length === 0) continue;
     // `since` uses the reporting node's clock. If it is further in the future than the timeout,
     // that clock is wrong.
-    const hasTimedOut = (since: number) => Math.abs(observation.at - since) >= timeoutMs;
+    const hasTimedOut = (since: number) => Math.abs(observation.at - since) >= LOST_AFTER_MS;
     if (reports.every(({ reached, since = 0 }) => !reached && hasTimedOut(Number(since))))
       lost.set(name, 'peer');
   }

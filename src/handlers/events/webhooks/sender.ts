@@ -86,7 +86,7 @@ export function createSenderElection(
         candidates.filter(({ name }) => !failed.includes(name)),
       );
       if (sender === undefined || sender.name === seen.self) own.push({ event, channel });
-      else if (sender.startedAt !== undefined)
+      else
         standby.push({ event, channel, key, failed, sender: sender.name, senderStartedAt: sender.startedAt });
     }
 
@@ -140,8 +140,7 @@ function receiptKeyOf({ event: { kind, app, node, details }, channel }: ChannelE
 
 interface SenderCandidate {
   name: string;
-  /** Undefined for an older peer, which publishes no receipts. */
-  startedAt: number | undefined;
+  startedAt: number;
 }
 
 /** Returns the nodes that can send notifications, sorted by name. */
@@ -149,15 +148,13 @@ function senderCandidates(
   seen: ClusterObservation,
   notifierOf: (node: string) => PublishedFacts['notifier'],
 ): SenderCandidate[] {
-  const [lost, suspected] = [lostNodes(seen), lostNodes(seen, 0)];
+  const lost = lostNodes(seen);
   return presentMembers(seen)
     .map(({ name }) => name)
     .toSorted()
     .flatMap((name) => {
       const notifier = notifierOf(name);
-      // No node can replace an older peer later, so it is skipped as soon as it may be lost.
-      const isUsable = notifier ? notifier.hasChannels && !lost.has(name) : !suspected.has(name);
-      return isUsable ? [{ name, startedAt: notifier?.startedAt }] : [];
+      return notifier?.hasChannels && !lost.has(name) ? [{ name, startedAt: notifier.startedAt }] : [];
     });
 }
 
@@ -166,7 +163,6 @@ function senderOf(
   candidates: readonly SenderCandidate[],
 ): SenderCandidate | undefined {
   // A peer that started during a problem would report it again.
-  if (kind.startsWith('problem.') && candidates.every(({ startedAt }) => startedAt !== undefined))
-    return candidates.toSorted((a, b) => (a.startedAt ?? 0) - (b.startedAt ?? 0))[0];
+  if (kind.startsWith('problem.')) return candidates.toSorted((a, b) => a.startedAt - b.startedAt)[0];
   return candidates.find(({ name }) => !(kind.startsWith('node.') && name === node));
 }

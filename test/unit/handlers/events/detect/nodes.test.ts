@@ -172,22 +172,26 @@ describe('a broken connection between two nodes', () => {
   });
 });
 
-describe('the webhook sender among peers that publish no receipts', () => {
+describe('the webhook sender', () => {
   const lost1 = { members: [member('node1', 'failed'), member('node2'), member('node3')] };
-  // node1 has been unreachable only briefly. It may be lost, so a second node sends too.
+  // node1 has been unreachable only briefly. It stays the sender, and the others wait for its receipt.
   const unreachable1 = {
     nodes: [
       node('node1', { reachable: false }),
       ...['node2', 'node3'].map((name) => node(name, { reach: reachOf({ node1: 100 }) })),
     ],
   };
-  const senders = (event: ClusterEvent, more = {}) =>
-    ['node1', 'node2', 'node3'].filter(
-      (self) =>
-        createSenderElection(createSharedGossip()(self)).select(observation({ self, ...more }), [
-          { event, channel: 0 },
-        ]).length > 0,
+  function senders(event: ClusterEvent, more = {}): string[] {
+    const join = createSharedGossip();
+    const nodes = ['node1', 'node2', 'node3'].map((self) => ({ self, gossip: join(self) }));
+    for (const { gossip } of nodes)
+      gossip.publish('notifier', new Map([[undefined, { startedAt: 1, hasChannels: true }]]));
+    return nodes.flatMap(({ self, gossip }) =>
+      createSenderElection(gossip)
+        .select(observation({ self, ...more }), [{ event, channel: 0 }])
+        .map(() => self),
     );
+  }
   const eventOf = (kind: string, nodeName?: string) =>
     ({ kind, at: NOW, text: '', details: {}, ...(nodeName && { node: nodeName }) }) as ClusterEvent;
 
@@ -204,8 +208,8 @@ describe('the webhook sender among peers that publish no receipts', () => {
     ['quarantine.begun', undefined, {}, ['node1']],
     ['consul.lost', 'node3', {}, ['node3']],
     ['app.gone', undefined, { members: undefined }, ['node1', 'node2', 'node3']],
-    ['app.gone', undefined, unreachable1, ['node1', 'node2']],
-    ['node.lost', 'node3', unreachable1, ['node1', 'node2']],
+    ['app.gone', undefined, unreachable1, ['node1']],
+    ['node.lost', 'node3', unreachable1, ['node1']],
   ])('is selected for a %s event of node %s', (kind, nodeName, more, expected) => {
     expect(senders(eventOf(kind, nodeName), more)).toEqual(expected);
   });
