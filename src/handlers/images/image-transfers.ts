@@ -122,9 +122,9 @@ function createImageSender(engine: Engine, pace: RateLimiter | undefined) {
     }
     link.send({ kind: 'sizes', bytes: archives.map(({ bytes }) => bytes) });
 
-    const { from, unpacks } = await link.receive('send');
+    const { from } = await link.receive('send');
     const content = Readable.from(concatenate(archives, from, link.signal), { objectMode: false });
-    return sendAndConfirm(link, content, unpacks);
+    return sendAndConfirm(link, content);
   });
 }
 

@@ -33,10 +33,10 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
   };
   const take = createReleaseFetcher({ ...deps, open: tls && open });
   const send = createTransferSource('releases', { pace }, async (link) => {
-    const { app, folder, unpacks } = await link.receive('release');
+    const { app, folder } = await link.receive('release');
     const dir = await findReleaseDirectory(releases, { app, folder });
     const content = Readable.from(releases.pack(join(dir, '.git'), link.signal), { objectMode: false });
-    return sendAndConfirm(link, content, unpacks);
+    return sendAndConfirm(link, content);
   });
   const acceptor = acceptStreams({ name: releaseProtocol, handle: send, logger });
   return { take, protocols: { [releaseProtocol]: acceptor.protocol }, close: acceptor.close };

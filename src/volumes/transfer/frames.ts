@@ -3,9 +3,8 @@ import { CoveyError } from '../../lib/errors.ts';
 /**
  * The frame types of a transfer between two peers. A frame consists of a type (1 byte), a length (4
  * bytes, big-endian) and that many bytes. Data frames carry a stream, such as that of `btrfs send`.
- * `packed` frames carry a compressed chunk of it, and are sent only if the receiver has announced
- * `unpacks`. A message is JSON. A ping is empty and shows that its sender is alive. The end of a
- * stream is always signaled by a message, never by closing the connection.
+ * `packed` frames carry a compressed chunk of it. A message is JSON. A ping is empty and shows that its
+ * sender is alive. The end of a stream is always signaled by a message, never by closing the connection.
  */
 export const frameType = { message: 1, data: 2, ping: 3, packed: 4 } as const;
 

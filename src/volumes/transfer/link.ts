@@ -31,9 +31,8 @@ export interface TransferLink {
    */
   receive<K extends TransferMessage['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>>;
   /**
-   * Sends all of `source` as data, as fast as the other side and the rate limit allow. If the other
-   * side can decompress (`canCompress`), the data is compressed whenever that is faster. Errors:
-   * the signal's reason, and those of the source.
+   * Sends all of `source` as data, as fast as the other side and the rate limit allow. With `canCompress`,
+   * the data is compressed whenever that is faster. Errors: the signal's reason, and those of the source.
    */
   sendAll(source: Readable, onBytes: (bytes: number) => void, canCompress?: boolean): Promise<void>;
   /** Returns the number of data bytes received, after decompression. */

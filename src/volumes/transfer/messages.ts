@@ -11,13 +11,10 @@ import { redactText } from '../../lib/redact.ts';
  *   R verdict the snapshot is complete under this name, and BTRFS confirms its identity
  *   S settled S has pinned it as the common parent, so older ones may be deleted
  * Either side may send `error` at any time, which ends the session.
- *
- * Do not reuse the field names `hello.crosses` and `answer.ticket`. Version 0.2.0 negotiates a
- * second connection with them, and uses this one if either is missing.
  */
 const uuid = z.string().regex(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
 const snapshot = z.string().min(1).max(255);
-/** Whether the receiver of the data accepts compressed data. The default is false. */
+/** Always true. Without it, a sender of 0.5.0 does not compress. */
 const unpacks = z.boolean().optional();
 const codes: Record<ErrorCode, true> = {
   invalid: true,

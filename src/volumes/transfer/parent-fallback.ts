@@ -5,8 +5,7 @@ import { snapshotIdentityOf } from './parents.ts';
 
 /**
  * Remembers the failed increments of one volume between two nodes. A parent is tried twice, then
- * another one once, and then a full copy follows. The sender and the receiver each apply this rule, so it
- * also works if the other one is older.
+ * another one once, and then a full copy follows. The sender and the receiver each apply this rule.
  */
 export interface ParentFallback {
   /** Omits the snapshots that must not be the next parent. */

@@ -9,7 +9,7 @@ import type { RateLimiter } from './rate-limiter.ts';
 export interface SendFramesOptions {
   signal: AbortSignal;
   pace: RateLimiter;
-  /** Whether the other side accepts compressed data. */
+  /** Whether chunks may be compressed. */
   canCompress: boolean;
   /** Called with the number of source bytes in each frame that is sent. */
   onBytes: (bytes: number) => void;

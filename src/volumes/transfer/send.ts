@@ -163,7 +163,7 @@ async function runSession(
       copyOnWrite: await usesCopyOnWrite(snapshot.subvolume.path, link.signal),
     });
     const answer = await link.receive('answer');
-    const { have, parent, stream: version = 1, unpacks: canCompress = false } = answer;
+    const { have, parent, stream: version = 1 } = answer;
     if (parent !== null && !offered.some(({ name }) => name === parent)) {
       throw new CoveyError(
         'invalid',
@@ -187,7 +187,7 @@ async function runSession(
       // Generations cannot show which data a part is missing.
       if (!meter.hasTotal() && since?.kind !== 'part') void estimateTotal(from, since, meter, stop.signal);
       try {
-        const bytes = await sendStream(link, source, canCompress, meter);
+        const bytes = await sendStream(link, source, meter);
         link.send({ kind: 'end', bytes });
       } finally {
         stop.abort();
@@ -270,7 +270,6 @@ interface Source {
 async function sendStream(
   link: TransferLink,
   { from, parent, version }: Source,
-  canCompress: boolean,
   meter: Pick<TransferMeter, 'add'>,
 ): Promise<number> {
   const stop = new AbortController();
@@ -282,7 +281,7 @@ async function sendStream(
       bytes += count;
       meter.add(count);
     };
-    await link.sendAll(child.stream, onBytes, canCompress);
+    await link.sendAll(child.stream, onBytes, true);
     await child.done;
     return bytes;
   } finally {

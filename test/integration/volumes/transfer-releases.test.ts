@@ -1,4 +1,4 @@
-// Transfers between the working tree and the code of each release. A release runs as the sides of
+// Transfers between the working tree and the code of the previous release. It runs as the sides of
 // its own benchmark, which use the stores `a` (sender) and `b` (receiver) of a directory.
 import { once } from 'node:events';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
@@ -49,20 +49,17 @@ async function prepare(checkout: string): Promise<{ one: Node; two: Node; direct
   return { one, two, directory };
 }
 
-describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit) => {
-  /** Since 0.3.0, the benchmark's sides are a program of their own, without a rate limit. */
-  const hasSideProgram = version !== '0.1.0' && version !== '0.2.0';
-  const sideProgram = hasSideProgram ? 'bench/handoff/side-main.ts' : 'bench/handoff.ts';
-  /** Peers work only with the previous release, so the oldest ones need no fallback to a full copy. */
-  const checksFallback = !isUnsupportedVersion(version);
+const supported = Object.entries(RELEASES).filter(([version]) => !isUnsupportedVersion(version));
+const sideProgram = 'bench/handoff/side-main.ts';
 
+describe.each(supported)('a peer of version %s', (_version, commit) => {
   /** Sends a full copy and an increment to `port`, and checks the replica after each. */
   async function expectTransfers(
     one: Node,
     two: Node,
     port: number,
     send: (snapshot: string, port: number) => Promise<unknown>,
-    isCompressed = version !== '0.1.0',
+    isCompressed: boolean,
   ) {
     for (const maxBytes of [isCompressed ? 8 * MB : 10 * MB, 1.1 * MB]) {
       let wireBytes = 0;
@@ -73,7 +70,7 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
       const snapshot = await one.store.snapshot('db');
       await send(snapshot, proxy);
       expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
-      // The volume has 9 MB. Version 0.1.0 cannot compress, and the others do so only on a slow link.
+      // The volume has 9 MB. A sender compresses only on a slow link.
       expect(wireBytes).toBeLessThan(maxBytes);
     }
   }
@@ -91,11 +88,11 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
     withCheckout(commit, undefined, async (cwd) => {
       const { one, two, directory } = await prepare(cwd);
       const send = (snapshot: string, port: number) => {
-        const args = hasSideProgram ? ['127.0.0.1', `${port}`] : [`${port}`, snapshot, `${RATE}`];
+        const args = ['127.0.0.1', `${port}`];
         return execa(process.execPath, [sideProgram, 'send', directory, ...args], { cwd, input: snapshot });
       };
-      await expectTransfers(one, two, two.port, send, version === '0.2.0');
-      if (checksFallback) await expectFallback(one, two, (snapshot) => send(snapshot, two.port));
+      await expectTransfers(one, two, two.port, send, false);
+      await expectFallback(one, two, (snapshot) => send(snapshot, two.port));
     }));
 
   it('receives a full copy and an increment from this version', () =>
@@ -106,8 +103,8 @@ describe.each(Object.entries(RELEASES))('a peer of version %s', (version, commit
         const listening = await Promise.race([once(receiver.stdout, 'data'), receiver]);
         const send = (snapshot: string, port = Number(`${listening}`)) =>
           handOver(one, two, { snapshot, port, times, pace: createRateLimiter(RATE), leastPart: 4 * MB });
-        await expectTransfers(one, two, Number(`${listening}`), send);
-        if (checksFallback) await expectFallback(one, two, send);
+        await expectTransfers(one, two, Number(`${listening}`), send, true);
+        await expectFallback(one, two, send);
       } finally {
         receiver.stdin.end();
         await receiver;

@@ -41,16 +41,12 @@ export function createTransferSource(
  * Sends all of `source`, then its size, and waits for the receiver to confirm. Returns the number
  * of bytes. Errors: those of `sendAll`.
  */
-export async function sendAndConfirm(
-  link: TransferLink,
-  source: Readable,
-  unpacks: boolean | undefined,
-): Promise<number> {
+export async function sendAndConfirm(link: TransferLink, source: Readable): Promise<number> {
   let bytes = 0;
   const onBytes = (count: number) => {
     bytes += count;
   };
-  await link.sendAll(source, onBytes, unpacks);
+  await link.sendAll(source, onBytes, true);
   link.send({ kind: 'end', bytes });
   // The connection must stay open until the receiver has confirmed.
   // A receiver that has all the data may disconnect immediately.
