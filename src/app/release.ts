@@ -88,7 +88,7 @@ export const releaseSchema = z.object({
   built: z.array(z.string()),
   unchanged: z.array(z.string()),
   /** The Docker resources that the release needs on its node. */
-  host: hostNeedsSchema.optional(),
+  host: hostNeedsSchema,
   /** The variables that covey supplies, with the services that use them. */
   variables: z.array(z.object({ name: z.string(), services: z.array(z.string()) })).optional(),
   /** Faults that do not prevent a deploy. */

@@ -38,7 +38,7 @@ export const hostNeedsSchema = z.object({
   networks: z.array(network),
   /** Resources that must already exist, because the compose file declares them as external. */
   external: z.array(z.object({ kind: z.enum(['network', 'volume', 'secret']), name: z.string(), services })),
-  /** Containers that the services refer to by name. Absent if there are none, and from older peers. */
+  /** Containers that the services refer to by name. Absent if there are none. */
   containers: z.array(z.object({ name: z.string(), services })).optional(),
   /**
    * The paths of the node that it mounts. With `isCreated`, Docker would mount a new empty directory

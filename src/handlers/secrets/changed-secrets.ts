@@ -16,7 +16,7 @@ export async function findSecretChanges(
   { app, old }: { app: string; old: AppRecord },
   signal: AbortSignal,
 ): Promise<SecretChanges> {
-  const requested = [...(host?.external ?? []).filter(({ kind }) => kind === 'secret'), ...variables];
+  const requested = [...host.external.filter(({ kind }) => kind === 'secret'), ...variables];
   if (requested.length === 0) return { changed: [], unset: [] };
   const stored = await vault.list({ app, owner: old.owner }, signal);
   const lastDeployAt = parseDeployDate(old.deploy_date) ?? 0;

@@ -18,8 +18,6 @@ export async function secretWarnings(
   holder: SecretHolder,
   signal: AbortSignal,
 ): Promise<Problem[]> {
-  // An older peer does not report what the release requests.
-  if (host === undefined) return [];
   let stored: ReadonlyMap<string, unknown>;
   try {
     stored = await vault.list(holder, signal);

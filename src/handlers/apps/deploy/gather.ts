@@ -214,8 +214,7 @@ function requiredVacancy(
 export function hostNeeds(
   { spec, release }: AdmittedDeploy,
   select?: (all: HostNeeds) => HostNeeds,
-): HostNeeds | undefined {
-  if (!release.host) return undefined;
+): HostNeeds {
   const { paths: _, ...host } = release.host;
   if (spec.update && release.hasUpdateScript)
     return { ...host, external: host.external.filter(({ kind }) => kind === 'secret') };

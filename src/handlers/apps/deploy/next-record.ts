@@ -108,8 +108,6 @@ export function withResourcesAcrossNodes(
 
 /** Returns the secrets that the release requires, or null if there are none. */
 function secretsOf({ host }: Release): AppRecord['secrets'] {
-  const required = (host?.external ?? []).flatMap(({ kind, ...secret }) =>
-    kind === 'secret' ? [secret] : [],
-  );
+  const required = host.external.flatMap(({ kind, ...secret }) => (kind === 'secret' ? [secret] : []));
   return required.length === 0 ? null : required;
 }

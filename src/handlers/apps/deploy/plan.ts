@@ -102,7 +102,7 @@ export async function planRelease(deps: DeployDeps, deploy: GatheredDeploy): Pro
     ...(await guardReleaseWrites(deps, { ...deploy, input })),
   };
   const slaveWarnings =
-    operation.dryRun && release.host && live.includes(record.slave ?? '')
+    operation.dryRun && live.includes(record.slave ?? '')
       ? await blockedSlaveWarnings(operation, { name, record, needs: release.host }, signal)
       : [];
   const plan = planDeploy(

@@ -17,8 +17,7 @@ import {
 import { checkProposedSlave, chooseWithReadySlave } from '../standby/slave-check.ts';
 import type { AdmittedDeploy, DeployDeps, ReleaseSpec } from './stages.ts';
 
-const usesOf = ({ release }: AdmittedDeploy): OutsideResource[] =>
-  release.host ? outsideResourcesIn(release.host) : [];
+const usesOf = ({ release }: AdmittedDeploy): OutsideResource[] => outsideResourcesIn(release.host);
 
 /** Returns the app as the deploy will leave it, and all apps including that one. */
 function sharingOf(

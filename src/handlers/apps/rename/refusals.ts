@@ -113,7 +113,7 @@ export function assertNotUsedByOthers(
 
 /** The old and the new network exist together until the rename is finished, so they cannot share a subnet. */
 export function assertNoFixedSubnet(name: string, { host }: Pick<Release, 'host'>): void {
-  if (!host?.networks.some(({ subnets }) => subnets?.length)) return;
+  if (!host.networks.some(({ subnets }) => subnets?.length)) return;
   throw renameRefusedError(
     name,
     'one of its networks has a fixed subnet',

@@ -162,6 +162,7 @@ export async function openMachine(
     isShared: () => false,
     isPinned: () => false,
     regainImage: async () => false,
+    host: { dockerDisk: async () => ({ root: '/', free: 1e12 }) },
     health: { timeout: 1_000, steady: 0 },
     cutover: { hold: 30_000, drain: 0 },
   } as unknown as StepFakes);
@@ -226,6 +227,7 @@ function release({ volume }: App): Release {
     haproxy: {},
     hasUpdateScript: false,
     hasPostMigrateScript: false,
+    host: { ports: [], networks: [], external: [] },
     checkUrls: [],
     serviceJson: '',
     built: ['web'],

@@ -85,6 +85,7 @@ export const release = (
   haproxy,
   hasUpdateScript,
   hasPostMigrateScript: false,
+  host: { ports: [], networks: [], external: [] },
   checkUrls: [],
   serviceJson: '',
   built: [],

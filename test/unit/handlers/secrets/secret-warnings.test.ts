@@ -37,10 +37,6 @@ it('does not warn about received secrets, or the token that covey itself uses', 
   expect(await secretWarnings(vault, release, holder, signal)).toEqual([]);
 });
 
-it('does not warn if an older peer has not reported what the release requests', async () => {
-  expect(await secretWarnings(vaultWith('OPEN'), {}, holder, signal)).toEqual([]);
-});
-
 it('an unreadable secret is a warning, not a failed deploy', async () => {
   const vault = { list: () => Promise.reject(new CoveyError('invalid', 'a is damaged.')) };
   expect(await secretWarnings(vault, release, holder, signal)).toEqual([

@@ -74,13 +74,11 @@ function resultOf(action: Action, { volume = 'store_data', containers, subnet }:
         { short: 'cache', full: 'store_cache', driver: 'local', replicated: false, labels: {} },
       ],
       outside: outsideOf('store'),
-      ...(subnet && {
-        host: {
-          ports: [],
-          external: [],
-          networks: [{ name: 'store_default', services: ['web'], subnets: [{ subnet }] }],
-        },
-      }),
+      host: {
+        ports: [],
+        external: [],
+        networks: subnet ? [{ name: 'store_default', services: ['web'], subnets: [{ subnet }] }] : [],
+      },
       caddyfile: caddyfileOf('store'),
       urls: [`http://${HOST}`],
       domains: [HOST],
