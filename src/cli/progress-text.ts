@@ -36,13 +36,11 @@ export function planLines(plan: Plan, warnings: WarningPrinter, options: PlanTex
     ...(hasSteps ? ifNew(stepListLines) : []),
   ];
   const hasHeading = details.length > 0 || !(shown || isAnnounced);
-  // An older peer's warnings name no app, and several apps of one command may get the same text.
-  const planWarnings = readWarnings(plan).map((warning) => ({ app: plan.app, ...warning }));
   return [
     ...(hasHeading ? [`Plan: ${operationText(plan)}`] : []),
     ...details,
     ...(plan.expected && !shown ? expectedText(plan.expected) : []),
-    ...warnings.list(planWarnings),
+    ...warnings.list(readWarnings(plan)),
   ];
 }
 

@@ -22,17 +22,11 @@ const haveSameFix = (a: Problem, b: Problem): boolean =>
 /** @param shown the warnings that the command has shown so far; the printer adds to the list */
 export function createWarningPrinter(shown: Problem[] = []): WarningPrinter {
   // A plan is computed again after its confirmation, and ages in its messages have changed by then.
-  const earlier = new Set(shown.filter((each) => !hasReason(each, 'unclassified')).map(problemKey));
+  const earlier = new Set(shown.map(problemKey));
   let deferred: { warning: Problem; line: string } | undefined;
 
-  // The streamed warnings of an older peer name no app, but its plan may repeat them.
-  const firstOfOperation = shown.length;
   const isShown = (warning: Problem): boolean =>
-    shown.some(
-      ({ app, message }, index) =>
-        message === warning.message &&
-        (app === warning.app || (index >= firstOfOperation && !(app && warning.app))),
-    );
+    shown.some(({ app, message }) => message === warning.message && app === warning.app);
 
   function flush(): string[] {
     const lines = deferred ? [deferred.line] : [];

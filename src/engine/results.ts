@@ -20,7 +20,7 @@ export function snapshotsFromStep(results: StepResults, from: string): Record<st
   throw new CoveyError('failed', `This step needs the result of step ${from}, which has not finished.`);
 }
 
-const warningsResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
+const warningsResult = z.object({ warningDetails: warningDetailsSchema });
 
 /** Returns the warnings in the result of a step. */
 export const warningsOfResult = (result: unknown): Problem[] =>

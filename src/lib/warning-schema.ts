@@ -14,8 +14,5 @@ export const warningSchema = z.object({
   fix: z.string().exactOptional(),
 }) satisfies z.ZodType<Problem>;
 
-/**
- * The structured form of a result's warning strings. Older peers neither send nor read it. Invalid
- * details must not fail an operation, so they become empty and `readWarnings` uses the strings.
- */
+/** The warnings of a step result. Invalid ones must not fail an operation, so they become an empty list. */
 export const warningDetailsSchema = z.array(warningSchema).catch([]).optional();

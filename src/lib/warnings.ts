@@ -166,7 +166,6 @@ export const WARNING_REASONS = {
     'hook-failed',
     'address-changed',
     'undo-note',
-    'unclassified',
   ],
 } as const;
 
@@ -197,7 +196,7 @@ export const warningOnNode = (node: string, warning: Problem): Problem => ({
   message: `${node}: ${warning.message}`,
 });
 
-/** A list of warnings in the API and in step results. Older versions read only the strings. */
+/** A list of warnings in the API and in step results. The API and a coordinator of 0.5.0 require the strings. */
 export interface WarningFields {
   warnings: string[];
   warningDetails: Problem[];
@@ -215,26 +214,16 @@ export function warningProgress(app: string, warning: Problem): { warning: strin
 /** A received warning. gRPC types its severity as an arbitrary string. */
 type ReceivedWarning = Omit<Problem, 'severity'>;
 
-/** Returns the warnings of a plan or a step result. An older peer's strings are `unclassified`. */
-export function readWarnings(fields: {
-  warnings?: readonly string[] | undefined;
-  warningDetails?: readonly ReceivedWarning[] | undefined;
-}): Problem[] {
-  const { warnings = [], warningDetails = [] } = fields;
-  if (warningDetails.length > 0) return warningDetails.map((each) => ({ ...each, severity: 'warning' }));
-  return warnings.map((message) => createWarning('unclassified', { message }));
+/** Returns the warnings of a plan or a step result. */
+export function readWarnings(fields: { warningDetails?: readonly ReceivedWarning[] | undefined }): Problem[] {
+  return (fields.warningDetails ?? []).map((each) => ({ ...each, severity: 'warning' }));
 }
 
 /** Returns the warning of a `Progress` message, or undefined if it has none. */
 export function readProgressWarning(progress: {
-  warning?: string | undefined;
   warningDetail?: ReceivedWarning | null | undefined;
 }): Problem | undefined {
-  const { warning, warningDetail } = progress;
-  return readWarnings({
-    warnings: warning ? [warning] : [],
-    warningDetails: warningDetail ? [warningDetail] : [],
-  })[0];
+  return progress.warningDetail ? { ...progress.warningDetail, severity: 'warning' } : undefined;
 }
 
 /** Puts warnings with the same reason and fix next to each other, and otherwise keeps the order. */

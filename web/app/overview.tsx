@@ -14,8 +14,7 @@ import {
 } from '../format.ts';
 import { t } from '../i18n.ts';
 import { describeFailover, formatLag, replicaLagOf } from '../overview/protection.ts';
-import { ProblemList } from '../problems/list.tsx';
-import { listProblems } from '../problems/listed.ts';
+import { listProblems, ProblemList } from '../problems/list.tsx';
 import { LinkButton } from '../ui/button.tsx';
 import { Section, Stat } from '../ui/layout.tsx';
 import { LinksSection } from './links.tsx';
@@ -30,11 +29,7 @@ export function AppOverviewTab(props: AppTabProps) {
   const { deployments } = useDeployments(app, details);
   return (
     <>
-      <ProblemList
-        label={t('Problems')}
-        tone="bad"
-        entries={listProblems(details.problems, details.details, 'error')}
-      />
+      <ProblemList label={t('Problems')} tone="bad" entries={listProblems(details.details, 'error')} />
       <FailedDeployAlert app={app} newest={deployments[0]} />
       <KeyFigures {...props} />
       <AppCharts app={app} />

@@ -4,11 +4,8 @@ import { InlineCode } from '../ui/inline-code.tsx';
 
 type Warning = Pick<Problem, 'reason' | 'message' | 'fix'>;
 
-/** Returns the warnings of a reply. Some replies have only strings. */
-export function warningsIn(reply?: { warnings: string[]; warningDetails?: Warning[] } | null): Warning[] {
-  const { warnings = [], warningDetails = [] } = reply ?? {};
-  return warningDetails.length > 0 ? warningDetails : warnings.map((message) => ({ reason: '', message }));
-}
+export const warningsIn = (reply?: { warningDetails?: Warning[] } | null): Warning[] =>
+  reply?.warningDetails ?? [];
 
 /** Shows each message once. Warnings with the same reason and fix are followed by that fix. */
 export function Warnings({ warnings }: { warnings: readonly Warning[] }) {

@@ -1,4 +1,6 @@
+import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
 import type { ProblemTime__Output as ProblemTime } from '../../src/generated/covey/v1/ProblemTime.ts';
+import { problemKey, type Severity } from '../../src/lib/problem.ts';
 import { useUi } from '../context.ts';
 import { DeleteSnapshotsButton } from '../data/delete-snapshots.tsx';
 import { appTitleOf, formatCount, formatRecentTime, formatTimeSpan } from '../format.ts';
@@ -9,7 +11,6 @@ import { Alert } from '../ui/alert.tsx';
 import { Button, LinkButton } from '../ui/button.tsx';
 import { Collapsible } from '../ui/collapsible.tsx';
 import type { Tone } from '../ui/tone.ts';
-import { type ListedProblem, listProblems } from './listed.ts';
 import { pageOfProblem, pagesAtStartOf, remedyOf, snapshotsOfNotice } from './remedies.ts';
 import { ProblemFix, ProblemMessage } from './text.tsx';
 
@@ -20,14 +21,22 @@ import { ProblemFix, ProblemMessage } from './text.tsx';
 const VISIBLE_ENTRIES = 4;
 
 /** A problem or notice, with its times if they are known. */
-type Entry = ListedProblem & Partial<ProblemTime>;
+type Entry = { problem: Problem } & Partial<Omit<ProblemTime, 'problem'>>;
+
+/** Returns the entries for the problems or the notices in a reply's `details`. */
+export const listProblems = (details: readonly Problem[], severity: Severity): Entry[] =>
+  details.filter((problem) => problem.severity === severity).map((problem) => ({ problem }));
+
+const timedEntries = (times: readonly ProblemTime[]): Entry[] =>
+  times.flatMap(({ problem, ...time }) => (problem ? { ...time, problem } : []));
 
 /** Shows the cluster's current problems. */
 export function ClusterProblems() {
-  const { problems, details, times } = useUi().cluster.status;
-  const ongoing = new Map(times.flatMap((each) => (each.until === 0 ? [[each.text, each]] : [])));
-  const current = listProblems(problems, details, 'error').map((each) => ({
-    ...ongoing.get(each.text),
+  const { details, times } = useUi().cluster.status;
+  const ongoing = timedEntries(times.filter(({ until }) => until === 0));
+  const byKey = new Map(ongoing.map((each) => [problemKey(each.problem), each]));
+  const current = listProblems(details, 'error').map((each) => ({
+    ...byKey.get(problemKey(each.problem)),
     ...each,
   }));
   return <ProblemList label={t('Problems')} tone="bad" entries={current} />;
@@ -35,20 +44,15 @@ export function ClusterProblems() {
 
 /** Offers the notices and the recently resolved problems, neither of which is urgent. */
 export function NoticesAndResolved() {
-  const { notices, details, times } = useUi().cluster.status;
-  const resolved = times.filter(({ until }) => until > 0);
+  const { details, times } = useUi().cluster.status;
+  const notices = listProblems(details, 'notice');
+  const resolved = timedEntries(times.filter(({ until }) => until > 0));
   if (notices.length + resolved.length === 0) return null;
   return (
     <div class="row notices">
       {notices.length > 0 && (
         <Collapsible title={formatCount(notices.length, 'notice')}>
-          {() => (
-            <ProblemList
-              label={t('Notices')}
-              tone="neutral"
-              entries={listProblems(notices, details, 'notice')}
-            />
-          )}
+          {() => <ProblemList label={t('Notices')} tone="neutral" entries={notices} />}
         </Collapsible>
       )}
       {resolved.length > 0 && (
@@ -74,7 +78,7 @@ export function ProblemList({
   const list = (part: readonly Entry[]) => (
     <ul class="stack tight">
       {part.map((entry) => (
-        <li key={`${entry.text} ${entry.until}`}>
+        <li key={`${entry.problem.message} ${entry.until}`}>
           <ProblemAlert entry={entry} tone={tone} />
         </li>
       ))}
@@ -92,17 +96,16 @@ export function ProblemList({
   );
 }
 
-function ProblemAlert({ entry: { text, problem = null, ...times }, tone }: { entry: Entry; tone: Tone }) {
+function ProblemAlert({ entry: { problem, ...times }, tone }: { entry: Entry; tone: Tone }) {
   const { cluster, canAct, isTenant } = useUi();
-  const hasApp = cluster.apps.some(({ name }) => name === problem?.app);
+  const hasApp = cluster.apps.some(({ name }) => name === problem.app);
   const title = (
     <>
-      <ProblemMessage text={text} problem={problem} linksApp={hasApp} /> <small>{describeTimes(times)}</small>
+      <ProblemMessage problem={problem} linksApp={hasApp} /> <small>{describeTimes(times)}</small>
     </>
   );
-  const earlier = problem && hasApp ? pagesAtStartOf(problem, times.since ?? 0).map(linkButtonOf) : [];
-  if (!problem || times.until)
-    return <Alert tone={tone} title={title} actions={earlier.length > 0 && earlier} />;
+  const earlier = hasApp ? pagesAtStartOf(problem, times.since ?? 0).map(linkButtonOf) : [];
+  if (times.until) return <Alert tone={tone} title={title} actions={earlier.length > 0 && earlier} />;
   const remedy = canAct && remedyOf(problem, cluster);
   const snapshots = canAct && snapshotsOfNotice(problem);
   const page = pageOfProblem({

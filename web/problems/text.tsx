@@ -1,10 +1,9 @@
+import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
 import { appLinkOf } from '../format.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
-import type { ListedProblem } from './listed.ts';
 
 /** A problem's message. With `linksApp`, the name of its app links to the app's page. */
-export function ProblemMessage({ text, problem, linksApp = false }: ListedProblem & { linksApp?: boolean }) {
-  if (problem === null) return <InlineCode text={text} />;
+export function ProblemMessage({ problem, linksApp }: { problem: Problem; linksApp: boolean }) {
   const { app, message } = problem;
   const start = linksApp && app !== '' ? message.indexOf(app) : -1;
   if (start < 0) return <InlineCode text={message} />;
@@ -18,8 +17,8 @@ export function ProblemMessage({ text, problem, linksApp = false }: ListedProble
 }
 
 /** A problem's fix on its own line. */
-export function ProblemFix({ problem }: Pick<ListedProblem, 'problem'>) {
-  if (!problem?.fix) return null;
+export function ProblemFix({ problem }: { problem: Problem }) {
+  if (!problem.fix) return null;
   return (
     <p class="muted">
       <InlineCode text={problem.fix} />

@@ -7,10 +7,10 @@ import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
 import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../docker/release-cleanup.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { type Problem, problemText } from '../../lib/problem.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
-import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
+import { createWarning, warningOnNode } from '../../lib/warnings.ts';
 import { isReplicationSnapshot } from '../../volumes/sets.ts';
 import { BEFORE_DEPLOY_LABEL, DIVERGED_LABEL, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
 import {
@@ -35,9 +35,7 @@ export interface ClearDeps extends VolumeDeps {
 
 const clearResult = z.object({
   left: z.array(z.object({ place: z.string(), mounted: z.array(z.string()).optional() })),
-  /** Messages about what happened to volumes of Docker's `local` driver. */
-  local: z.array(z.string()).default([]),
-  /** The same warnings as `local`, in structured form. */
+  /** What happened to volumes of Docker's `local` driver. */
   warningDetails: warningDetailsSchema,
 });
 
@@ -63,8 +61,7 @@ export const clearStep = defineNodeStep({
     moved: z.array(z.string()).optional(),
     /**
      * The directories of the releases that a rollback may return to. Their git data is retained.
-     * Null means that they are unknown, so all are retained. Absent means none, as in version
-     * 0.1.0.
+     * Null means that they are unknown, so all are retained. Absent means none.
      */
     past: z.array(z.string()).nullable().optional(),
     /** Volumes that another app also uses. They stay, whichever project Docker assigns them to. */
@@ -144,20 +141,12 @@ export const clearStep = defineNodeStep({
     const staying = everything || folder === '' ? [] : await engine.containers({ project, signal });
     const isInUse = (dir: string) => staying.some((each) => !each.oneOff && mountsDirectory(each, dir));
     const leftovers = await removeOldReleaseDirs(deployRoot, name, { keep: folder, past, isInUse }, signal);
-    return {
-      left: leftovers,
-      local: local.map(problemText),
-      ...(local.length > 0 && { warningDetails: local }),
-    };
+    return { left: leftovers, ...(local.length > 0 && { warningDetails: local }) };
   },
   undo: null, // The step runs after the commit.
-  // A peer of version 0.1.0 returns no result.
   warnings: (result, node) => {
-    const { left = [], local, warningDetails } = clearResult.safeParse(result).data ?? {};
-    const warnings = [
-      ...readWarnings({ warnings: local, warningDetails }),
-      ...left.map(keptDirectoryWarning),
-    ];
+    const { left = [], warningDetails = [] } = clearResult.safeParse(result).data ?? {};
+    const warnings = [...warningDetails, ...left.map(keptDirectoryWarning)];
     return warnings.map((warning) => warningOnNode(node, warning));
   },
 });

@@ -6,9 +6,9 @@ import { type Container, isCompletedTask, writableAnonymousVolumes } from '../..
 import { scopedName } from '../../docker/scoped-names.ts';
 import { extraStopSeconds } from '../../docker/stop-order.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { type Problem, problemText } from '../../lib/problem.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
-import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
+import { createWarning, warningOnNode } from '../../lib/warnings.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { VolumeLeftover } from '../../volumes/leftover.ts';
 import { newestCompleteSet } from '../../volumes/sets.ts';
@@ -48,7 +48,7 @@ export const standbyWarning = (node: string, { cause, fix }: StandbyObstacle): P
     fix,
   });
 
-/** The state of an app on a node. A peer of version 0.1.0 omits the optional fields. */
+/** The state of an app on a node. */
 export const surveyResult = z.object({
   /** The requested volumes that exist. */
   volumes: z.array(z.string()),
@@ -155,9 +155,7 @@ export const surveyResult = z.object({
   releaseNeeds: hostNeedsSchema.optional(),
   /** Volume -> the paths of the subvolumes inside it, if it has any. */
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),
-  /** Messages about leftovers that block the volumes. */
-  troubles: z.array(z.string()).optional(),
-  /** The same warnings as `troubles`, in structured form. */
+  /** Warnings about leftovers that block the volumes. */
   warningDetails: warningDetailsSchema,
   /** Volume -> the identities of its snapshots on this node. */
   states: z.record(z.string(), z.array(z.string())).optional(),
@@ -286,7 +284,6 @@ export const surveyStep = defineNodeStep({
       ...(obstacle &&
         (action.standby?.proposed ? { proposalObstacle: obstacle } : { standbyObstacle: obstacle })),
       ...(action.releaseNeeds && { releaseNeeds: await deps.releaseNeedsOf(name, signal) }),
-      troubles: blocked.map(problemText),
       warningDetails: blocked,
       subvolumes: Object.fromEntries(
         [...(await store.subvolumes())].filter(([volume]) => volumes.includes(volume)),
@@ -297,10 +294,10 @@ export const surveyStep = defineNodeStep({
   },
   undo: null,
   warnings: (result, node) => {
-    const { subvolumes = {}, troubles, warningDetails, standbyObstacle } = surveyResult.parse(result);
+    const { subvolumes = {}, warningDetails = [], standbyObstacle } = surveyResult.parse(result);
     return [
       ...(standbyObstacle ? [standbyWarning(node, standbyObstacle)] : []),
-      ...readWarnings({ warnings: troubles, warningDetails }).map((each) => warningOnNode(node, each)),
+      ...warningDetails.map((each) => warningOnNode(node, each)),
       ...Object.entries(subvolumes).map(([volume, paths]) => ({ ...subvolumeWarning(volume, paths), node })),
     ];
   },

@@ -68,7 +68,7 @@ test('Ctrl-C after the commit does not announce an undo', async () => {
       id = requestId;
       yield { plan };
       yield { step: { id: 'commit@node1', node: 'node1', title: 'record the release', state: 'DONE' } };
-      yield { warning: 'The copy is slow.' };
+      yield { warningDetail: { message: 'The copy is slow.' } };
       yield { step: { id: 'build-ready@node2', node: 'node2', title: 'copy the images', state: 'RUNNING' } };
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
     },

@@ -11,7 +11,13 @@ describe('covey migrate', () => {
     const served = await startFakePeer({
       async *Migrate(request) {
         requests.push(request);
-        yield { plan: { ...plan, operation: 'migrate', warnings: ['q_db gets what p_db holds.'] } };
+        yield {
+          plan: {
+            ...plan,
+            operation: 'migrate',
+            warningDetails: [{ message: 'q_db gets what p_db holds.' }],
+          },
+        };
         if (!request.planOnly)
           yield { outcome: { app: 'q', generation: 7, snapshots: ['q_db@x@+before-migrate'] } };
       },

@@ -59,7 +59,7 @@ async function startRollbackPeer() {
         plan: {
           app: 'shop',
           operation: 'rollback',
-          warnings: ['db goes back'],
+          warningDetails: [{ message: 'db goes back' }],
           target: 'first',
           from: 'second',
         },

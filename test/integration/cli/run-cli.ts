@@ -85,7 +85,10 @@ export const deployProgress: Progress[] = [
     },
   },
   { step: { id: 'build@node1', node: 'node1', title: 'build', state: 'DONE', percent: -1 } },
-  { warning: 'shop.example.com was routed to node2' },
+  {
+    warning: 'shop.example.com was routed to node2',
+    warningDetail: { message: 'shop.example.com was routed to node2' },
+  },
   { outcome: { app: plan.app, deployId: 'id-1', generation: 42, silentNodes: ['node3'] } },
 ];
 

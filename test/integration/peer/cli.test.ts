@@ -192,7 +192,7 @@ describe('deploy', () => {
       ['plan'],
       ['step'],
       ['step'],
-      ['warning'],
+      ['warning', 'warningDetail'],
       ['outcome'],
     ]);
     expect(lines[1]).toMatchObject({ step: { state: 'RUNNING', percent: 40 } });

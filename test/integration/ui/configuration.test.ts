@@ -198,7 +198,9 @@ test('offers to edit the compose file only if it is the whole upload', async () 
 
 test('shows the warnings of a change of the source before it deploys', async () => {
   const { fill, click, submit, shows, sent, responses } = await openPage(`#/app/${app}/settings`);
-  responses.Plan = () => ({ plan: { warnings: ['The volume data is removed.'], steps: [] } });
+  responses.Plan = () => ({
+    plan: { warningDetails: [{ message: 'The volume data is removed.' }], steps: [] },
+  });
   await click('Change the source');
   await fill('Branch or tag', 'next');
   await click('Show the plan');

@@ -104,24 +104,6 @@ test('an exposed site, a lost role, missing firewall rules and unprotected write
   expect(errors).toEqual([]);
 });
 
-test('the problems of an older peer are shown as text, without buttons', async () => {
-  const { page, responses, waitForText, errors } = await openUi();
-  const status = responses.Status?.({});
-  const text = 'backup of mail_stable.41111 is late';
-  responses.Status = () => ({
-    ...status,
-    problems: [text],
-    kinds: ['backup'],
-    times: [{ text: 'Consul was away', since: 1, until: 100_000, orEarlier: false }],
-  });
-  await page.reload();
-  await waitForText(text);
-  await page.locator('.notices summary').click();
-  await waitForText('Consul was away');
-  expect(await page.$$eval('[aria-label=Problems] button', ({ length }) => length)).toBe(0);
-  expect(errors).toEqual([]);
-});
-
 test('if the status cannot be fetched, the overview shows only the error, and Activity still works', async () => {
   const { page, byRole, waitForText } = await openUi({
     prepare: ({ responses }) => {

@@ -8,7 +8,9 @@ import { snapshotsText } from '../../../src/cli/volumes/snapshots.ts';
 import { retentionText, volumesText } from '../../../src/cli/volumes/volumes.ts';
 import { createWarningPrinter } from '../../../src/cli/warning-text.ts';
 import type { PastRelease__Output as PastRelease } from '../../../src/generated/covey/v1/PastRelease.ts';
+import { createWarning } from '../../../src/lib/warnings.ts';
 import { parsePeerTarget } from '../../../src/rpc/dial.ts';
+import { planWarningFields } from '../../../src/workflows/warnings.ts';
 
 describe('parseTarget', () => {
   test.each([
@@ -91,8 +93,7 @@ describe('progress', () => {
         app: 'shop',
         operation: 'deploy',
         steps,
-        warnings: ['volume x goes'],
-        warningDetails: [],
+        ...planWarningFields([createWarning('volume-removed', { message: 'volume x goes' })]),
         snapshots: [],
         target: '',
         from: '',
@@ -128,25 +129,6 @@ describe('progress', () => {
       expected,
     }).split('\n');
     expect(estimateLine).toBe(line && `Expected: ${line}`);
-  });
-
-  test("an older peer's warning is shown once for each app that it concerns", () => {
-    const planFields = {
-      operation: 'deploy',
-      steps: [],
-      snapshots: [],
-      target: '',
-      from: '',
-      expected: null,
-    };
-    const printer = createWarningPrinter();
-    const show = (app: string) =>
-      planText({ ...planFields, app, warnings: ['n2 is down.'], warningDetails: [] }, printer);
-    expect(['shop', 'blog', 'shop'].map(show)).toEqual([
-      'Plan: deploy shop\nwarning: n2 is down.',
-      'Plan: deploy blog\nwarning: n2 is down.',
-      'Plan: deploy shop',
-    ]);
   });
 
   test('the plan of a test restore is headed "verify"', () => {

@@ -80,15 +80,6 @@ it('does not repeat the removal of the slave with the outcome', async () => {
   expect(await printed([[plan(removed), { outcome }]])).toEqual(['warning: No replica.', 'shop: done']);
 });
 
-it('prints each text of an older peer once', async () => {
-  const older = (...warnings: string[]) => planOf({ warnings, warningDetails: [] });
-  expect(await printed([[{ warning: 'a' }, older('a', 'b')], [older('b', 'c')]])).toEqual([
-    'warning: a',
-    'warning: b',
-    'warning: c',
-  ]);
-});
-
 it('keeps every warning in JSON output', async () => {
   const lines = await printed([[plan(local('a'))], [plan(local('a'))]], { json: true });
   expect(lines.map((line) => JSON.parse(line))).toEqual([plan(local('a')), plan(local('a'))]);

@@ -20,26 +20,21 @@ it('a warning gets its kind from its reason, and its message has one line', () =
   });
 });
 
-it('a current peer reads the fields of a step result, and an older peer reads the text', () => {
-  const older = z.object({ warnings: z.array(z.string()) });
-  const current = older.extend({ warningDetails: warningDetailsSchema });
-  const result = overTheWire(warningFields([warning]));
-  expect(readWarnings(current.parse(result))).toEqual([warning]);
-  expect(older.parse(result)).toEqual({ warnings: ['n2 is down. Start it.'] });
+it('a step result has its warnings as objects and as text', () => {
+  const schema = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
+  const result = schema.parse(overTheWire(warningFields([warning])));
+  expect(readWarnings(result)).toEqual([warning]);
+  expect(result.warnings).toEqual(['n2 is down. Start it.']);
 });
 
 it.each([[[{ ...warning, severity: 'critical' }]], [[{ ...warning, fix: null }]], [null]])(
-  'a step result with the invalid details %j is read by its text',
+  'the invalid warnings %j do not fail a step',
   (warningDetails) => {
-    const schema = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
-    const result = schema.parse({ warnings: ['n2 is down.'], warningDetails });
-    expect(readWarnings(result)).toEqual([createWarning('unclassified', { message: 'n2 is down.' })]);
+    expect(warningDetailsSchema.parse(warningDetails)).toEqual([]);
   },
 );
 
-it("an older peer's text becomes an unclassified warning", () => {
-  const unclassified = { kind: 'operation', reason: 'unclassified', severity: 'warning', message: 'old' };
-  expect(readWarnings({ warnings: ['old'], warningDetails: [] })).toEqual([unclassified]);
-  expect(readProgressWarning({ warning: 'old', warningDetail: null })).toEqual(unclassified);
-  expect(readProgressWarning({ warning: '', warningDetail: null })).toBeUndefined();
+it('a progress message yields its warning, if it has one', () => {
+  expect(readProgressWarning({ warningDetail: warning })).toEqual(warning);
+  expect(readProgressWarning({ warningDetail: null })).toBeUndefined();
 });

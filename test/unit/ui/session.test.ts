@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { createWarning, warningProgress } from '../../../src/lib/warnings.ts';
 import type { PeerConnection } from '../../../src/rpc/connection.ts';
 import { createUiSession } from '../../../src/ui/session.ts';
 
@@ -44,7 +45,7 @@ test.each([
   ['changesource', 'ChangeSource'],
 ])('the plan of `%s` is a dry run of %s, with its warnings', async (key, method) => {
   async function* stream({ path }: { path: string }, request: object) {
-    yield { warning: 'The domain stays.' };
+    yield warningProgress('shop', createWarning('step-failed', { message: 'The domain stays.' }));
     yield { plan: { path, request } };
   }
   expect(await planWith({ stream }, { [key]: { app: 'shop', planOnly: false } })).toMatchObject([

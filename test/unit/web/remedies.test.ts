@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StatusReason } from '../../../src/cluster/status-reasons.ts';
 import type { Problem__Output as Problem } from '../../../src/generated/covey/v1/Problem.ts';
-import { listProblems } from '../../../web/problems/listed.ts';
 import { remedyOf } from '../../../web/problems/remedies.ts';
 
 const app = (name: string, master: string, slave: string) => ({ name, master, slave });
@@ -36,13 +35,4 @@ test.each<[StatusReason | 'from-a-newer-peer', Partial<Problem>, string | undefi
 ])('the remedy for %s with %j is %s', (reason, fields, expected) => {
   const act = remedyOf({ app: '', node: '', subject: '', ...fields, reason }, cluster);
   expect(act && `${act.kind} ${'app' in act ? act.app.name : 'node' in act ? act.node : ''}`).toBe(expected);
-});
-
-test('pairs each text with the details of the same severity', () => {
-  const details = [{ severity: 'notice' }, { severity: 'error' }] as Problem[];
-  expect(listProblems(['a'], details, 'error')).toEqual([{ text: 'a', problem: details[1] }]);
-});
-
-test.each([[[]], [undefined]])('lists the texts of an older peer whose details are %j', (details) => {
-  expect(listProblems(['a'], details, 'error')).toEqual([{ text: 'a', problem: null }]);
 });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { surveyResult as result, surveyStep } from '../../../../src/engine/actions/survey.ts';
+import { createWarning } from '../../../../src/lib/warnings.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
@@ -203,8 +204,9 @@ it('warns about subvolumes inside a volume, and about leftovers that block a vol
     creates: false,
   };
   expect(surveyStep.warnings?.(found, 'n1')).toEqual([]);
-  expect(surveyStep.warnings?.({ ...found, troubles: ['/x is in the way'] }, 'n1')).toEqual([
-    aWarning('unclassified', { node: 'n1', message: 'n1: /x is in the way' }),
+  const blocked = createWarning('volume-blocked', { message: '/x is in the way' });
+  expect(surveyStep.warnings?.({ ...found, warningDetails: [blocked] }, 'n1')).toEqual([
+    aWarning('volume-blocked', { node: 'n1', message: 'n1: /x is in the way' }),
   ]);
   expect(surveyStep.warnings?.({ ...found, subvolumes: { db: ['a', 'b', 'c', 'd'] } }, 'n1')).toEqual([
     aWarning('volume-has-subvolumes', {
