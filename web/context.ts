@@ -14,17 +14,14 @@ interface Permissions {
 
 /** The state that all pages share. */
 export interface UiContext extends Permissions {
-  /** Undefined if the peer is too old to identify users. */
+  /** Undefined if the call that identifies the user has failed. */
   me: WhoAmI | undefined;
   cluster: ClusterState;
   /** Opens the dialog of a common action. */
   openAction: (action: UiAction) => void;
 }
 
-/**
- * Returns the permissions of a role. `peer` is a node's own certificate, which has full access. So
- * has every caller of a peer that is too old to report a role.
- */
+/** Returns the permissions of a role. `peer` is a node's own certificate, which has full access. */
 export const permissionsOf = (role: string | undefined): Permissions => ({
   canAct: role !== 'viewer' && role !== 'monitor' && role !== 'site-user',
   isAdmin: role === 'admin' || role === 'peer',

@@ -40,7 +40,6 @@ async function createPreview(
   emit: (progress: Progress) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const listApps = async () => (await call<AppsReply>('Apps', {}, signal)).apps;
   const run = async (method: string, request: object) => {
     let name = '';
     for await (const progress of stream(method, request, signal)) {
@@ -49,21 +48,13 @@ async function createPreview(
     }
     return name;
   };
-  const deploy = async (request: object) => {
-    const name = await run('Deploy', request);
-    const isProtected = (await listApps()).some((each) => each.name === name && each.protections.length > 0);
-    if (access === 'public' || isProtected) return name;
-    throw new CoveyError('refused', `The preview ${name} is public, because the peer cannot protect sites.`, {
-      hint: 'No data was copied. Destroy the preview, and finish the upgrade of the cluster.',
-    });
-  };
-  const apps = await listApps();
+  const { apps } = await call<AppsReply>('Apps', {}, signal);
   const source = apps.find(({ name }) => name === app);
   if (!source) throw new CoveyError('not-found', `There is no app ${app}.`);
   const lifetimeMs = parseInterval(lifetime);
   await deployPreview(
     {
-      deploy,
+      deploy: (request) => run('Deploy', request),
       follow: (name) => call('Follow', { app: name }, signal),
       migrate: (request) => run('Migrate', request),
     },

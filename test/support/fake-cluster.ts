@@ -183,6 +183,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     }),
     Loads: () => ({
       since: Math.floor(now / 600_000) * 600_000,
+      intervalMs: 600_000,
       nodes: nodes.map(({ name }, at) => ({
         name,
         cpu: wave(30, at * 20),
@@ -193,6 +194,7 @@ export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
     }),
     Traffic: ({ app: name }) => ({
       since: Math.floor(now / 600_000) * 600_000,
+      intervalMs: 600_000,
       sites: (apps.find((each) => each.name === name)?.urls ?? []).map((url, at) => ({
         host: url.replace('https://', ''),
         requests: wave(9_000 / (1 + at * 5)).with(-1, 900),

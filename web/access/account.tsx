@@ -53,7 +53,6 @@ export function AccountDetails({
 
 interface LimitProps {
   limits: Limits;
-  /** Null if the peer is too old to report usage. */
   use: TenantUse | null;
 }
 

@@ -69,10 +69,7 @@ function OwnAccount() {
           ]}
         />
       ) : (
-        <Alert
-          tone="neutral"
-          title={t('The node did not report your account. It may run an older version of covey.')}
-        />
+        <Alert tone="neutral" title={t('The node did not report your account.')} />
       )}
     </>
   );

@@ -11,7 +11,7 @@ export type TimeRange = 'hour' | 'day' | 'week';
 const MIN_DAY_VALUES = 12;
 
 interface RangedReply<Reply> extends Fetched<Reply> {
-  /** Undefined until the first reply, and if the peer is too old to have ranges. */
+  /** Undefined until the first reply. */
   range: TimeRange | undefined;
   onSelect: (range: TimeRange) => void;
 }
@@ -28,12 +28,12 @@ export function useRangedReply<Reply extends SeriesTiming>(
     const range = selected ?? memo.fitting;
     if (range) return load(range, signal);
     const day = await load('day', signal);
-    memo.fitting = day.intervalMs && chartsOf(day).axis.times.length < MIN_DAY_VALUES ? 'hour' : 'day';
+    memo.fitting = chartsOf(day).axis.times.length < MIN_DAY_VALUES ? 'hour' : 'day';
     return memo.fitting === 'day' ? day : load('hour', signal);
   }, `${key} ${selected}`);
   // The previous range stays visible while the next one loads, so that the page does not jump.
   if (fetched.data) memo.shown = fetched.data;
-  const range = memo.shown?.intervalMs ? (selected ?? memo.fitting) : undefined;
+  const range = memo.shown ? (selected ?? memo.fitting) : undefined;
   return { ...fetched, ...(memo.shown && !fetched.error && { data: memo.shown }), range, onSelect };
 }
 

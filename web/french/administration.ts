@@ -53,8 +53,7 @@ export const FRENCH_ADMINISTRATION: Readonly<Record<string, string>> = {
     'Votre compte. Seul un administrateur peut le modifier ou créer des jetons.',
   Permissions: 'Droits',
   'Token ID': 'Identifiant du jeton',
-  'The node did not report your account. It may run an older version of covey.':
-    'Le nœud n’a pas indiqué votre compte. Sa version de covey est peut-être trop ancienne.',
+  'The node did not report your account.': 'Le nœud n’a pas indiqué votre compte.',
   'Can view apps, logs and nodes, but change nothing.':
     'Peut consulter les applications, les journaux et les nœuds, sans rien modifier.',
   'Can deploy, move, restore and destroy all apps.':

@@ -80,7 +80,7 @@ export const alignLabeledRows = (rows: readonly (readonly [string, string])[]): 
 
 /**
  * Returns a label and a value for each limit, including the current usage.
- * @param usage null if the peer is too old to report usage
+ * @param usage null if the reply has none, as after a change of the user
  */
 export function limitRows(
   limits: ReportedLimits,

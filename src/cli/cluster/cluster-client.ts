@@ -2,9 +2,8 @@
 import type { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethodNamed, clusterMethods } from '../../rpc/proto.ts';
-import { type ClusterCalls, isUnknownCall } from '../../workflows/calls.ts';
+import type { ClusterCalls } from '../../workflows/calls.ts';
 import { selectedClusterName } from '../clusters.ts';
 import { loadPeerAccess } from '../options.ts';
 import { connectToServingPeer } from '../session.ts';
@@ -14,35 +13,18 @@ import type { ClusterIdentity } from './inventory.ts';
 /** Long enough for a plan, which fetches the release. */
 const CALL_TIMEOUT_MS = 120_000;
 
-/**
- * Connects to a serving peer for each call. If that peer is too old for a call, the others are
- * tried, because some may have been upgraded.
- */
+/** Connects to a serving peer for each call. */
 export async function openClusterClient(command: Command): Promise<ClusterIdentity & ClusterCalls> {
   const access = await loadPeerAccess(command);
-  const callOn = async <Reply>(
-    peers: typeof access.peers,
-    name: string,
-    request: object,
-    signal: AbortSignal,
-  ) => {
-    const connection = await connectToServingPeer({ ...access, peers }, true, signal);
-    return connection
-      .call(clusterMethodNamed<Reply>(name), request, { signal, deadline: CALL_TIMEOUT_MS })
-      .finally(() => connection.close());
-  };
   return {
     cluster:
       (await selectedClusterName(command.optsWithGlobals<{ cluster?: string }>().cluster)) ?? 'default',
     caDigest: access.tls ? caDigestOf(access.tls.ca) : '',
     async call<Reply>(name: string, request: object, signal: AbortSignal): Promise<Reply> {
-      for (let peers = access.peers; ; peers = peers.slice(1)) {
-        try {
-          return await callOn<Reply>(peers, name, request, signal);
-        } catch (thrown) {
-          if (!isUnknownCall(thrown) || peers.length <= 1) throw asCoveyError(thrown);
-        }
-      }
+      const connection = await connectToServingPeer(access, true, signal);
+      return connection
+        .call(clusterMethodNamed<Reply>(name), request, { signal, deadline: CALL_TIMEOUT_MS })
+        .finally(() => connection.close());
     },
     async *deploy(request: DeployRequest, signal) {
       const connection = await connectToServingPeer(access, true, signal);

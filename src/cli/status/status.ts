@@ -1,5 +1,4 @@
 import { Command } from 'commander';
-import type { NodeLoss__Output as NodeLoss } from '../../generated/covey/v1/NodeLoss.ts';
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -32,19 +31,12 @@ export function statusCommand(): Command {
         command,
         clusterMethods.Status,
         { ifLost },
-        (reply) => nodeLossText(lossOf(reply), all),
+        (reply) => (reply.ifLost ? nodeLossText(reply.ifLost, all) : ''),
         {
-          hasProblems: (reply) => needsOperator(lossOf(reply)),
+          hasProblems: (reply) => !reply.ifLost || needsOperator(reply.ifLost),
         },
       );
     });
-}
-
-function lossOf({ ifLost }: StatusReply): NodeLoss {
-  if (ifLost) return ifLost;
-  throw new CoveyError('failed', 'The peer does not support `--if-lost`.', {
-    hint: 'Upgrade covey on that node. Run `covey version` to see its version.',
-  });
 }
 
 export function statusText(reply: StatusReply, showsAll = false): string {

@@ -2,7 +2,6 @@ import { Command } from 'commander';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../generated/covey/v1/SnapshotsReply.ts';
 import { formatSize } from '../../lib/bytes.ts';
-import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { freeSnapshotSpaceAdvice } from '../../lib/snapshot-space-text.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -47,11 +46,7 @@ export function snapshotsCommand(): Command {
     });
 }
 
-function spaceText(app: string, { snapshots, space, problems }: SnapshotsReply): string {
-  if (space.length === 0 && snapshots.some(({ kind }) => kind !== 'unfinished'))
-    throw new CoveyError('failed', 'The peer does not support `--space`.', {
-      hint: 'Upgrade covey on that node. Run `covey version` to see its version.',
-    });
+function spaceText(app: string, { space, problems }: SnapshotsReply): string {
   const rows = space.map(({ node, volume, bytes }) => [
     node,
     volume,

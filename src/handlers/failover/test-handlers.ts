@@ -9,12 +9,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import { readCopyEvents, withCopyProgress } from '../containers/index.ts';
-import {
-  type FailoverTestState,
-  failoverTestRow,
-  missingComparison,
-  updateFailoverTest,
-} from './test-state.ts';
+import { type FailoverTestState, failoverTestRow, updateFailoverTest } from './test-state.ts';
 
 type TestFailoverDeps = Pick<EngineContext, 'kv' | 'members' | 'gossip' | 'peer' | 'logger'>;
 
@@ -33,14 +28,10 @@ export async function testFailover(
   const { name: app } = existing;
   const node = await findTestingNode(deps, existing);
   const plan = { app, node, operation: 'test-failover', loadTitle: 'compare and clone the newest replica' };
-  const {
-    took,
-    found,
-    comparison = missingComparison(node),
-  } = await withCopyProgress(plan, emit, (report) =>
+  const { took, found, comparison } = await withCopyProgress(plan, emit, (report) =>
     readCopyEvents(deps.peer(node).TestReplica({ app }, { signal, idle: STEP_IDLE_TIMEOUT_MS }), report),
   );
-  const { result, detail } = comparison;
+  const { result, detail } = comparison ?? {};
   if (result === 'damaged')
     throw new CoveyError('failed', `The copy of ${app} responds, but its data is damaged: ${detail}.`, {
       hint: 'covey repairs a damaged replica automatically. Run `covey status` to see the progress or the next step.',

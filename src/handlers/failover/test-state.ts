@@ -102,8 +102,8 @@ export function repairableDamageOf({ damage = [] }: FailoverTestState, { record 
   );
 }
 
-/** Returns the comparison of a test whose slave has reported none. */
-export const missingComparison = (slave: string): ReplicaComparison => ({
+/** Returns the comparison of a test that version 0.4.0 has stored without one. */
+const missingComparison = (slave: string): ReplicaComparison => ({
   result: 'skipped',
   detail: `${slave} ran the test with an older version of covey`,
 });

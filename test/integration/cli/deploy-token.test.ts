@@ -11,7 +11,6 @@ import { cliPath } from '../../support/built-package.ts';
 import { useDisk } from '../../support/disk-fixture.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import { certificates, cleanup, useNodes } from '../handlers/secrets/secret-nodes.ts';
-import { startServer } from '../peer/support.ts';
 import { startDeployNode } from './deploy-token-node.ts';
 
 useDisk();
@@ -207,37 +206,4 @@ test('covey up from a checkout without .env keeps the variables, and the token d
   await succeed(['up', '--yes'], { cwd: laptop });
   expect((await covey(up, job)).stderr).toContain('which has been destroyed');
   expect((await succeed(['user', 'token', 'list'])).stdout).toContain(`ci (deploys ${shop}, destroyed)`);
-});
-
-test.each([
-  ['--deploy', ''],
-  ['the restriction', 'shop'],
-])('the CLI revokes the token and does not print it if an older peer ignores %s', async (_, deployApp) => {
-  const revoked: string[] = [];
-  const older = await startServer(await certificates.of(`old${deployApp}`), {
-    Cluster: {
-      MakeToken: async () => ({ token: { id: 'abc', user: 'ci', deployApp }, text: 'unlimited-token' }),
-      RemoveToken: async ({ id }) => {
-        revoked.push(id);
-        return {};
-      },
-    },
-  });
-  cleanup.add(() => older.stop(0));
-  const result = await covey([
-    'user',
-    'token',
-    'add',
-    'ci',
-    '--deploy',
-    'shop',
-    '--peer',
-    `127.0.0.1:${older.port}`,
-  ]);
-  expect(result).toMatchObject({
-    exitCode: 72,
-    stdout: '',
-    stderr: expect.stringContaining('older version'),
-  });
-  expect(revoked).toEqual(['abc']);
 });

@@ -54,10 +54,3 @@ NODE  MEMORY NEEDED  MEMORY FREE  DISK NEEDED  DISK FREE
 n2    1 GiB          4 GiB        0 B          9 GiB`,
   });
 });
-
-test('--if-lost fails if an older peer ignores it', async () => {
-  expect(await status({}, '--if-lost', 'n1')).toMatchObject({
-    failed: true,
-    stderr: expect.stringContaining('does not support `--if-lost`'),
-  });
-});

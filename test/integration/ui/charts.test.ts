@@ -92,11 +92,3 @@ test("a node's charts request only that node, and follow the theme and the width
   await waitForText('No data in this period.');
   expect(errors).toEqual([]);
 });
-
-test('an older peer gets charts without a range switch', async () => {
-  const { page, navigate, responses } = await openUi();
-  responses.Traffic = () => ({ ...shortTraffic(), intervalMs: 0 });
-  await navigate(APP);
-  await readingOf(page, 'Requests').toContain('Requests: 0.133/s');
-  expect(await page.$('[aria-label="Time range"]')).toBeNull();
-});

@@ -7,7 +7,7 @@ const wave = (range: string, mean: number, shift = 0): number[] =>
     Math.round(mean * (1 + 0.4 * Math.sin((at + shift) / 14) + 0.08 * Math.sin(at * 1.7))),
   );
 
-/** Gives all apps and nodes a week of history. Without it, the cluster responds like an older peer. */
+/** Gives all apps and nodes a week of history. */
 export function addChartsResponses({ responses, apps }: ReturnType<typeof fakeCluster>): void {
   const { Traffic } = responses;
   responses.Usage = () => ({

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { runPreviewOperation } from '../../../src/ui/preview.ts';
 
-/** Starts a private preview on a peer that gives it these protections. */
-function startPreview(protections: object[]) {
+function startPreview() {
   const apps: object[] = [
     { name: 'shop', repo: 'r', branch: 'main', master: 'n1', slave: '', volumes: ['data'] },
   ];
@@ -11,7 +10,7 @@ function startPreview(protections: object[]) {
     call: async <Reply>() => ({ apps }) as Reply,
     async *stream(method: string) {
       operations.push(method);
-      apps.push({ name: 'cart', protections });
+      apps.push({ name: 'cart' });
       yield Object({ outcome: { app: 'cart' } });
     },
   };
@@ -23,13 +22,7 @@ function startPreview(protections: object[]) {
 }
 
 test('a preview yields the progress of its deploy and of the copy of the data', async () => {
-  const { operations, progress } = startPreview([{ site: '*' }]);
+  const { operations, progress } = startPreview();
   expect(await progress).toHaveLength(2);
   expect(operations).toEqual(['Deploy', 'Migrate']);
-});
-
-test('copies no data into a preview that an older peer has left public', async () => {
-  const { operations, progress } = startPreview([]);
-  await expect(progress).rejects.toMatchObject({ code: 'refused' });
-  expect(operations).toEqual(['Deploy']);
 });

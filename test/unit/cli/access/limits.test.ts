@@ -40,7 +40,7 @@ test('shows the usage next to each limit', () => {
   ]);
 });
 
-test('omits the usage if an older peer does not report it', () => {
+test('omits the usage if the reply has none', () => {
   expect(amounts(limits, ['shop'], null)).toEqual([
     ...['1 of 5', '4', '8 GiB', '50 GiB on each node', '20 GiB on each node'],
   ]);
