@@ -26,8 +26,7 @@ const bindingSchema = z.looseObject({
 
 /**
  * The value of `covey/logins/NAME`: the only account that may sign in under that name. It is not
- * part of the user record, because older peers drop unknown fields when they change a user, and
- * because people who have only the role of their groups have no user record.
+ * part of the user record, because people who have only the role of their groups have no user record.
  */
 export type Binding = z.output<typeof bindingSchema>;
 

@@ -8,7 +8,7 @@ export interface LockHolder {
   requestId: string;
   /** ISO 8601, UTC. */
   since: string;
-  /** The user who requested the operation. It is absent if an older version holds the lock. */
+  /** The user who requested the operation. */
   by?: string | undefined;
   /**
    * Marks background work that can be redone later. It stops when an operation requests the lock.

@@ -80,7 +80,7 @@ export const stopStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('stop'),
     ...releaseLocationFields,
-    /** The running images by name. A peer of version 0.1.0 restores these names before the undo. */
+    /** The running images by name. Unused, but a peer of 0.5.0 requires the field. */
     images: imageIdsSchema,
     running: z.boolean(),
     /** The services that the undo starts, if the others are recorded as stopped. */

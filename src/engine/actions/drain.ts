@@ -68,7 +68,7 @@ export const createDrainStep = (network: string) =>
       hasSettings: z.boolean().optional(),
       /** The result of the `hold` step. The coordinator fills it in, and the undo needs it. */
       baseline: baselineSchema.optional(),
-      /** How long requests have been held, in ms. Coordinators after version 0.1.0 fill it in. */
+      /** How long requests have been held, in ms. The coordinator fills it in. */
       aside: z.number().nonnegative().optional(),
       /** New requests get the maintenance page instead of being held. */
       isMaintenance: z.boolean().optional(),

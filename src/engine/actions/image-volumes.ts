@@ -41,7 +41,7 @@ export const imageVolumesStep = defineNodeStep({
     selection: imageSelectionSchema.optional(),
     /** Images by name that are used instead of pulled, if this node has them. Builds still run. */
     reuse: imageIdsSchema.optional(),
-    /** Replaces `reuse`, except on version 0.3.0. Without it, every other image is pulled or built. */
+    /** Replaces `reuse`. Without it, every other image is pulled or built. */
     policy: pullPolicySchema.optional(),
     /** Service -> the tag of the image that an import has sent. It is neither built nor pulled. */
     imported: z.record(z.string(), z.string()).optional(),

@@ -68,7 +68,7 @@ export const buildResult = z.object({
   services: imageIdsSchema,
   /** The sources of the images that were pulled or built. See `ImageOrigins`. */
   origins: originsSchema.optional(),
-  /** The node's CPU architecture. Absent before version 0.3.0. */
+  /** The node's CPU architecture. Absent in journals from before 0.3.0. */
   architecture: z.string().optional(),
   /** The tags that this step added. */
   added: z.array(z.string()),

@@ -56,7 +56,7 @@ export const inspectStep = defineNodeStep({
     before: z.string().optional(),
     /**
      * The commit has already run, so its sites and checks are validated by the rules under which
-     * they were accepted. Defaults to true, because an older coordinator knows only those rules.
+     * they were accepted. Absent in journals of earlier versions, which means true.
      */
     isOld: z.boolean().optional(),
     /** Problems with the settings stay in the summary, and do not fail the step. */

@@ -93,7 +93,6 @@ export const registerStep = defineNodeStep({
   undo: async (deps, { name, before, definitionBefore }, _result, { signal }) => {
     await registerChecks(deps, name, { urls: before, definition: definitionBefore }, signal);
   },
-  // A peer of version 0.1.0 may return no result.
   warnings: (result, node) => {
     const refused = registerResult.safeParse(result).data?.refused;
     if (refused === undefined) return [];

@@ -164,7 +164,6 @@ export function releasesAfter(
   { from, to }: { from: AppRecord | undefined; to: AppRecord },
   results: StepResults,
 ): PastRelease[] {
-  // A master of version 0.1.0 reports no images, so a rollback builds them again.
   const built = buildResult.safeParse(results.get(sources.images)).data;
   const { images: ids = {}, services, architecture } = built ?? {};
   const images = {
@@ -187,7 +186,7 @@ export function releasesAfter(
 
 /**
  * Returns the anonymous volumes of the new containers, and warnings for those that the plan did not
- * mention. `all` is null if the master's peer is too old to report them.
+ * mention. `all` is null if the step has no result.
  */
 export function findUnnamedVolumes(
   { stepId, known, driver }: UnnamedVolumes,

@@ -57,8 +57,7 @@ export function openOperationLog(
   const { guard } = lock;
   const { app, source, kind, requestId, by, dryRun = false, isTakeover = false, isUpdate } = request;
   const lockedAt = Date.now();
-  // Only the history and events use the name `update`. Journals use the plan's name, for older
-  // peers.
+  // Only the history and events use the name `update`. Journals use the plan's name.
   const historyKind = isUpdate ? 'update' : kind;
   const eventKind = isTakeover ? 'takeover' : historyKind;
   const isReported = !dryRun && !request.isRehearsal;

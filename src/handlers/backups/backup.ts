@@ -50,7 +50,6 @@ export function appBackupsOf(
   const ownTag = clusterTag(settings);
   const renames = withRenamesInTags(recorded, snapshots, ownTag);
   return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
-    // Peers of older versions treat the first tag as the app's name, whatever follows it.
     const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX, RENAME_TAG_PREFIX];
     const name = tags.find((tag) => tag !== ownTag && !prefixes.some((prefix) => tag.startsWith(prefix)));
     if (name === undefined || !tags.includes(ownTag)) return [];

@@ -169,7 +169,7 @@ function failoverNotices(memory: Memory, records: readonly ExistingRecord[]): Pr
 
 /**
  * Returns a notice for each slave that does not have its app's release. This is not a problem,
- * because a master of 0.1.0 has sent no images, and an upgrade continues only if there are no problems.
+ * because the slave fetches it in the background, and an upgrade continues only if there are no problems.
  */
 function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
   return nodes.flatMap(({ name: node, reachable, lacking = [] }) =>

@@ -9,7 +9,7 @@ import type { PeerClients } from '../../../rpc/peer-client.ts';
 
 const LOOKUP_TIMEOUT_MS = 3_000;
 
-/** Returns a node's CPU architecture, or undefined if it is unreachable or too old to report it. */
+/** Returns a node's CPU architecture, or undefined if it is unreachable. */
 export async function lookUpArchitecture(
   peer: PeerClients,
   node: string,
@@ -17,7 +17,7 @@ export async function lookUpArchitecture(
 ): Promise<string | undefined> {
   try {
     const deadline = AbortSignal.any([signal, timeoutSignal(LOOKUP_TIMEOUT_MS)]);
-    return (await peer(node).Hello({}, { signal: deadline })).architecture || undefined;
+    return (await peer(node).Hello({}, { signal: deadline })).architecture;
   } catch {
     signal.throwIfAborted();
     return undefined;
