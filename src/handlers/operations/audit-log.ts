@@ -58,7 +58,15 @@ const AUDITED_CALLS: {
   Config: ({ reveal }) => reveal && ['read secrets', 'settings'],
   BackupStore: ({ reveal }) => reveal && ['read secrets', 'backup store'],
   Reveal: ({ app }) => ['read secrets', app],
-  Follow: ({ app, off }) => [off ? 'follow off' : 'follow on', app],
+  Follow: ({ app, off, notBetween, trials, report, webhook }) => [
+    off ? 'follow off' : 'follow on',
+    app,
+    notBetween && `not between ${notBetween}`,
+    trials && `previews ${trials}`,
+    report && (report === 'none' ? 'no reports' : 'reports'),
+    webhook && 'webhook',
+  ],
+  ScheduleFailoverTest: ({ app, every }) => ['failover test', app, `every ${every}`],
 };
 
 type UnaryHandler = (request: never, call: CallContext) => Promise<unknown>;
@@ -92,6 +100,7 @@ const APP_CALLS: readonly string[] = [
   'SetSecret',
   'RemoveSecret',
   'Follow',
+  'ScheduleFailoverTest',
   'Reveal',
 ] satisfies (keyof Handlers)[];
 

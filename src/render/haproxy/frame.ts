@@ -374,15 +374,11 @@ const MAX_PROXY_HOPS = 5;
  * Defines an ACL for these source networks, on as many lines as needed. Lines with the same name
  * add up.
  */
-export const sourceAcl = (
-  name: string,
-  networks: readonly string[],
-  fetch: 'src' | 'fc_src' = 'src',
-): string[] =>
+export const sourceAcl = (name: string, networks: readonly string[]): string[] =>
   Array.from(
     { length: Math.ceil(networks.length / MAX_NETWORKS_PER_LINE) },
     (_, index) =>
-      `acl ${name} ${fetch} ${networks.slice(index * MAX_NETWORKS_PER_LINE, (index + 1) * MAX_NETWORKS_PER_LINE).join(' ')}`,
+      `acl ${name} src ${networks.slice(index * MAX_NETWORKS_PER_LINE, (index + 1) * MAX_NETWORKS_PER_LINE).join(' ')}`,
   );
 
 /**

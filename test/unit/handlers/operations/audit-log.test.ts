@@ -16,6 +16,8 @@ function auditedCluster() {
       SetConfig: succeed,
       SetSecret: succeed,
       BaseDomain: succeed,
+      Follow: succeed,
+      ScheduleFailoverTest: succeed,
       RemoveUser: () => Promise.reject(new Error('No such user.')),
     } as never,
     { kv, node: 'n1', logger: { warn: (_: object, text: string) => warnings.push(text) } } as never,
@@ -42,6 +44,23 @@ test('records the user and the objects of a change, without values, for admins w
   expect(await list('admin')).toHaveLength(2);
   expect(kv.entries.get(AUDIT_KEY)?.value).not.toContain('hunter2');
   expect([await list('admin', false), await list('operator'), await list('tenant')]).toEqual([[], [], []]);
+});
+
+test("records the settings that are changed without an operation in the app's history", async () => {
+  const { kv, handlers, list } = auditedCluster();
+  await kv.put(
+    'app/shop',
+    JSON.stringify({ repo_url: 'https://git.example.com/shop', branch: 'main', master: 'n1' }),
+  );
+  await handlers.ScheduleFailoverTest({ app: 'shop', every: '1w' }, as('operator'));
+  const follow = { app: 'shop', notBetween: '08:00-18:00', report: 'https://u:hunter2@git.example.com' };
+  await handlers.Follow(follow as never, as('operator'));
+  expect(
+    (await list('operator')).map(({ app, operation, output }) => [app, operation, output]).toSorted(),
+  ).toEqual([
+    ['shop', 'failover test', 'shop, every 1w'],
+    ['shop', 'follow on', 'shop, not between 08:00-18:00, reports'],
+  ]);
 });
 
 test('records no read, no rejected call and no call of a tenant', async () => {
