@@ -118,13 +118,20 @@ export function afterPlacement(
     const gained = (role: keyof AppNodes) =>
       Number(to[role] === node.name) - Number(from[role] === node.name);
     const standbyMemoryBytes = new Map(node.standbyMemoryBytes);
-    if (from.slave === node.name) addTo(standbyMemoryBytes, from.master, -memoryBytes);
-    if (to.slave === node.name) addTo(standbyMemoryBytes, to.master, memoryBytes);
+    const standbyApps = new Map(node.standbyApps);
+    const count = ({ master, slave }: AppNodes, apps: 1 | -1) => {
+      if (slave !== node.name) return;
+      addTo(standbyMemoryBytes, master, apps * memoryBytes);
+      addTo(standbyApps, master, apps);
+    };
+    count(from, -1);
+    count(to, 1);
     return {
       ...node,
       freeMemoryBytes: node.freeMemoryBytes - gained('master') * memoryBytes,
       freeDiskBytes: node.freeDiskBytes - (isIn(from) ? 0 : dataBytes),
       standbyMemoryBytes,
+      standbyApps,
       masters: node.masters + gained('master'),
       slaves: node.slaves + gained('slave'),
     };

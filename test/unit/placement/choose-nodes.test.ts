@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { GIB } from '../../../src/lib/bytes.ts';
-import type { NodeCandidate } from '../../../src/placement/candidates.ts';
+import { afterPlacement, type NodeCandidate } from '../../../src/placement/candidates.ts';
 import { chooseNodes } from '../../../src/placement/choose-nodes.ts';
 
 type Differences = Record<string, Partial<NodeCandidate>>;
@@ -130,3 +130,14 @@ test.each([{ slave: 'n2' }, { master: 'n1', slave: 'n1' }, { slave: 'n1', noSlav
     );
   },
 );
+
+test("a series of choices, as in a drain, spreads the new replicas of one master's apps", () => {
+  let nodes = nodesWith({ n2: { standbyApps: new Map([['n1', 2]]), slaves: 2 } });
+  const needs = { memoryBytes: 0, dataBytes: 0, allowedNodes: [] };
+  const chosen = Array.from({ length: 6 }, () => {
+    const to = chooseNodes({ ...request, master: 'n1' }, undefined, nodes, needs);
+    nodes = afterPlacement(nodes, { from: { master: 'n1', slave: 'drained' }, to }, needs);
+    return to.slave;
+  });
+  expect(chosen.toSorted()).toEqual(['n2', 'n2', 'n3', 'n3', 'n3', 'n3']);
+});
