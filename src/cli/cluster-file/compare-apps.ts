@@ -1,4 +1,5 @@
 // Compares the apps of a cluster file with the cluster.
+
 import { resolve } from 'node:path';
 import { compareSettings } from '../../app/description/describe.ts';
 import { parseLink } from '../../app/description/link-row.ts';
@@ -12,6 +13,7 @@ import { mapInParallel } from '../../lib/parallel.ts';
 import type { SettingChange } from '../../lib/setting-changes.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { CliSession } from '../session.ts';
+import { createGitStateReader, type GitStateReader } from '../up/upload/git-state.ts';
 import { type AppChange, type ApplyContext, changeApp, destroyApp } from './change-app.ts';
 import { consents, type Difference } from './difference.ts';
 import { compareDirectory, type DirectorySource } from './directory-source.ts';
@@ -38,10 +40,11 @@ export async function compareApps(context: ApplyContext): Promise<Difference[]> 
   if (!file.spec.apps) return [];
   const { apps, unreadable } = await connection.call(clusterMethods.Describe, {}, { signal });
   const existing = new Map(apps.map((each) => [each.app, each]));
+  const readGitState = createGitStateReader(file.directory, signal);
   const wanted = await mapInParallel(Object.entries(file.spec.apps), PARALLEL_READS, async ([name, spec]) => {
     const current = existing.get(name);
     assertComparable(file, name, spec, current, unreadable);
-    return await readWantedApp(session, file, { name, spec, current }).catch((thrown) => {
+    return await readWantedApp(session, file, { name, spec, current }, readGitState).catch((thrown) => {
       const { code, message, hint = 'Nothing was changed.' } = asCoveyError(thrown);
       throw new CoveyError(code, `${file.locate(['apps', name, 'source'])}: ${message}`, {
         cause: thrown,
@@ -123,6 +126,7 @@ async function readWantedApp(
   session: CliSession,
   file: ClusterFile,
   { name, spec, current }: Pick<WantedApp, 'name' | 'spec' | 'current'>,
+  readGitState: GitStateReader,
 ): Promise<WantedApp> {
   const stored: Description = JSON.parse(current?.settings ?? '{}');
   const writable = SETTING_ROWS.filter(
@@ -138,6 +142,7 @@ async function readWantedApp(
           owner,
           settings,
           current,
+          readGitState,
         })
       : undefined;
   const envFiles = Object.entries({ ...directory?.envFiles, ...spec['env-files'] });

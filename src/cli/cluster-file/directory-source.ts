@@ -11,6 +11,7 @@ import { CoveyError, ignoreCode } from '../../lib/errors.ts';
 import { isDirectory, pathExists } from '../../lib/files.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { CliSession } from '../session.ts';
+import type { GitStateReader } from '../up/upload/git-state.ts';
 import type { PreparedUpload } from '../up/upload/prepare-upload.ts';
 import { prepareUpload } from '../up/upload/prepare-upload.ts';
 
@@ -31,6 +32,7 @@ interface DirectoryInput {
   owner: string | undefined;
   settings: Description;
   current: AppDescription | undefined;
+  readGitState: GitStateReader;
 }
 
 /** Errors: `not-found` for a missing directory, and `invalid` for an invalid project. */
@@ -49,14 +51,19 @@ export async function compareDirectory(session: CliSession, input: DirectoryInpu
 }
 
 /** Recognizes most unchanged directories without Compose, which takes ten times as long. */
-async function hasUploadedFiles(root: string, { settings, current }: DirectoryInput, signal: AbortSignal) {
+async function hasUploadedFiles(
+  root: string,
+  { settings, current, readGitState }: DirectoryInput,
+  signal: AbortSignal,
+) {
   if (!current?.upload) return false;
   const stored: Description = JSON.parse(current.settings);
   const inProject = (path: string) => posix.join(stored.path ?? '', path);
   const envFiles = [inProject('.env'), ...Object.keys(stored['env-files'] ?? {})];
   for (const file of envFiles)
     if (!settings['env-files']?.[file] && (await pathExists(join(root, file)))) return false;
-  const paths = { omit: [...envFiles, ...current.dataPaths.map(inProject)], data: [], required: [] };
+  const omit = [...envFiles, ...current.dataPaths.map(inProject)];
+  const paths = { omit, data: [], required: [], gitState: await readGitState(root) };
   const prepared = await prepareUpload(root, paths, signal)
     .catch(ignoreCode('invalid'))
     .catch(ignoreCode('refused'));

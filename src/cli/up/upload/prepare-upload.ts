@@ -95,7 +95,8 @@ export async function scanUpload(
     throw sourceReadError('', thrown);
   });
   const needs = await resolveProjectNeeds(root, paths);
-  const selection = await createUploadSelector(root, needs, await readLocalGitState(root, signal));
+  const gitState = paths.gitState ?? (await readLocalGitState(root, signal));
+  const selection = await createUploadSelector(root, needs, gitState);
   const scan = await scanSource(root, selection, limits, signal);
   await assertLinksStayInside(scan.entries);
   return { root, scan, leftOut: selection.leftOut, needs };

@@ -11,6 +11,7 @@ import {
   parsePathPattern,
 } from '../../../lib/ignore-rules.ts';
 import { type BytePath, childPath, isWithin, lastSegment, pathSegments, toBytePath } from './byte-path.ts';
+import type { LocalGitState } from './git-state.ts';
 import type { WritableMount } from './owners.ts';
 import { readSourceText, sourceReadError } from './read-source.ts';
 
@@ -39,6 +40,8 @@ export interface UploadPaths {
   };
   /** If absent, the directory's file system decides. See `ownersApplyIn`. */
   ownersApply?: boolean;
+  /** Default: git is asked. */
+  gitState?: LocalGitState;
 }
 
 /** A build context with one of its Dockerfiles. */
