@@ -10,7 +10,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { logStateLoss, openStateFile } from '../../lib/state-file.ts';
 import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import type { LogArchive, LogSource } from './archive.ts';
-import { type LogEntry, parseDockerLog, requestEntriesOf } from './entries.ts';
+import { createRequestFinder, type LogEntry, parseDockerLog } from './entries.ts';
 import { type FileFollower, followLogFile } from './file-follower.ts';
 import { createRequestAppFinder } from './request-apps.ts';
 
@@ -71,8 +71,10 @@ export async function openLogCollector(deps: CollectorDeps): Promise<LogCollecto
       flushedAt: performance.now(),
     }));
 
-  const requestsByApp: FollowedLog['groupByApp'] = (output) =>
-    Map.groupBy(requestEntriesOf(output), createRequestAppFinder(deps.apps()));
+  function createRequestGrouper(): FollowedLog['groupByApp'] {
+    const findRequests = createRequestFinder();
+    return (output) => Map.groupBy(findRequests(output), createRequestAppFinder(deps.apps()));
+  }
 
   const caddyContainers = () => deps.containers().filter(({ name }) => name === deps.caddyContainer);
 
@@ -108,7 +110,7 @@ export async function openLogCollector(deps: CollectorDeps): Promise<LogCollecto
 
   async function collect(): Promise<void> {
     for (const caddy of caddyContainers())
-      follow(caddy, { source: REQUEST_SOURCE, groupByApp: requestsByApp });
+      follow(caddy, { source: REQUEST_SOURCE, groupByApp: createRequestGrouper() });
     for (const [container, app] of appContainers()) {
       const source = { service: container.service, container: container.name };
       follow(container, { source, groupByApp: (entries) => new Map([[app, entries]]) });

@@ -63,21 +63,22 @@ const MAX_FIELD_CHARS = 300;
 const asField = (text: string): string => text.slice(0, MAX_FIELD_CHARS).replace(/[\s\p{Cc}]/gu, '_') || '-';
 
 /**
- * Returns the requests among the entries of Caddy's output. The content of each is
+ * Returns a function that finds the requests in consecutive parts of Caddy's output. The content of each is
  * `CLIENT METHOD STATUS MS HOST PATH`.
  */
-export function requestEntriesOf(output: readonly LogEntry[]): (LogEntry & { app: string })[] {
+export function createRequestFinder(): (output: readonly LogEntry[]) => (LogEntry & { app: string })[] {
   // Docker splits long lines, and a client must not be able to hide behind large headers.
   let start = '';
-  return output.flatMap(({ time, flag, text }) => {
-    const line = `${start}${text}`;
-    start = isPartial(flag) ? line : '';
-    const request = isPartial(flag) ? undefined : parseAccessLine(line);
-    if (request === undefined) return [];
-    const { app, client, method, status, ms, host, uri } = request;
-    // Queries and path parameters often have a token or a session.
-    const [path = ''] = uri.split(/[?;#]/, 1);
-    const fields = [client, method, `${status}`, `${Math.round(ms)}`, host, path];
-    return { app, time, flag: 'o', text: fields.map(asField).join(' ') };
-  });
+  return (output) =>
+    output.flatMap(({ time, flag, text }) => {
+      const line = `${start}${text}`;
+      start = isPartial(flag) ? line : '';
+      const request = isPartial(flag) ? undefined : parseAccessLine(line);
+      if (request === undefined) return [];
+      const { app, client, method, status, ms, host, uri } = request;
+      // Queries and path parameters often have a token or a session.
+      const [path = ''] = uri.split(/[?;#]/, 1);
+      const fields = [client, method, `${status}`, `${Math.round(ms)}`, host, path];
+      return { app, time, flag: 'o', text: fields.map(asField).join(' ') };
+    });
 }

@@ -7,7 +7,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { LogArchive, LogSource, Segment } from './archive.ts';
 import type { LogCollector } from './collector.ts';
-import { flagOf, formatEntries, isPartial, type LogEntry, requestEntriesOf } from './entries.ts';
+import { createRequestFinder, flagOf, formatEntries, isPartial, type LogEntry } from './entries.ts';
 import { grepEntries } from './grep.ts';
 import { type LogQuery, parseLogQuery } from './query.ts';
 import { createRequestAppFinder } from './request-apps.ts';
@@ -164,7 +164,11 @@ export function nodeRequestsHandler(deps: NodeSearchDeps): RpcHandlers['Peer']['
     };
     const isOwn = createRequestAppFinder([app]);
     for (const caddy of unreadable)
-      add(await readThroughDocker(caddy, subjectOf(''), (output) => requestEntriesOf(output).filter(isOwn)));
+      add(
+        await readThroughDocker(caddy, subjectOf(''), (output) =>
+          createRequestFinder()(output).filter(isOwn),
+        ),
+      );
     const segments = (await deps.archive.list(app)).filter(({ container }) => container === '');
     for await (const batch of batchesOf(segments)) add(batch);
     return { requests: newest, ...totals.read(), warnings: [...warnings] };

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
-import { requestEntriesOf } from '../../../src/handlers/logs/entries.ts';
+import { createRequestFinder } from '../../../src/handlers/logs/entries.ts';
 import { serveTrafficGate } from '../../../src/handlers/traffic/gate.ts';
 import { formatBlock } from '../../../src/lib/blocks.ts';
 import { trafficSocket } from '../../../src/render/traffic.ts';
@@ -208,7 +208,7 @@ it('logs a request under its app, and archives neither its query nor its credent
   });
   await vi.waitFor(async () => {
     const output = (await node.log('caddy')).split('\n').map((text) => ({ time: '', flag: 'e', text }));
-    const entries = requestEntriesOf(output).map(({ app, text }) => `${app}: ${text}`);
+    const entries = createRequestFinder()(output).map(({ app, text }) => `${app}: ${text}`);
     expect(entries.join()).not.toMatch(/hidden|secret/);
     expect(entries).toContainEqual(
       expect.stringMatching(/^open: 192\.0\.2\.2 GET 404 \d+ open\.test \/logged$/),

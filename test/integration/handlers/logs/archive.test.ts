@@ -180,7 +180,9 @@ it("archives the requests in Caddy's output without their queries, also if Docke
   });
   const others = [split.slice(90), access('/cart?token=secret'), access('/', 'other'), '{"msg":"reloaded"}'];
   containerIds = ['caddy'];
-  await write('caddy', `${start}\n${others.map(dockerLine).join('')}`);
+  await write('caddy', `${start}\n`);
+  await collector.flushRequests();
+  await write('caddy', others.map(dockerLine).join(''));
   const deps = { node: 'n1', archive, collector, engine: {} as never, findApp: async () => shop };
   const query = { app: 'shop', since: '', until: '', pattern: '', tail: 10 };
   const { requests } = await nodeRequestsHandler(deps)(
