@@ -64,8 +64,12 @@ async function slave(
     isMachineReachable?: boolean;
     newer?: boolean;
     promise?: string;
+    /** No failover finishes. */
+    isStuck?: boolean;
+    leasedApps?: string[];
   } = {},
 ) {
+  const leased = { ...lease, apps: options.leasedApps ?? lease.apps };
   const keys = watchableKeys();
   const memory = mutableMemory(first);
   const signs = createLeaseObserver(time.now);
@@ -76,7 +80,7 @@ async function slave(
     kv: {
       watch: keys.watch,
       get: async (key) => {
-        const leaseValue = formatLease({ ...lease, counter: options.newer ? 3 : 2 });
+        const leaseValue = formatLease({ ...leased, counter: options.newer ? 3 : 2 });
         const value = {
           'covey/lease/node1': leaseValue,
           'covey/durable/a': options.promise,
@@ -93,6 +97,7 @@ async function slave(
       failovers.push(
         `${app} from ${fence.holder}, ${fence.incarnation} ${fence.counter} at ${fence.notBefore}`,
       );
+      if (options.isStuck) await new Promise(() => undefined);
       const error = options.failing?.shift();
       if (error) throw error;
       memory.becomes(cluster('failed', { records: { a: record({ master: 'node2', slave: null }) } }));
@@ -103,7 +108,7 @@ async function slave(
     } as never,
   };
   const renew = (counter: number) =>
-    keys.put('covey/lease/', { 'covey/lease/node1': formatLease({ ...lease, counter }) });
+    keys.put('covey/lease/', { 'covey/lease/node1': formatLease({ ...leased, counter }) });
   const { signal } = stopping;
   void watchLeases(deps, signal);
   void runAutomaticFailovers(deps, signal);
@@ -115,6 +120,14 @@ async function slave(
 }
 
 describe('a slave', () => {
+  it('fails over 16 apps at a time', async () => {
+    const apps = Array.from({ length: 18 }, (_, index) => `app${index}`);
+    const records = Object.fromEntries(apps.map((app) => [app, record()]));
+    const { failovers } = await slave(cluster('failed', { records }), { leasedApps: apps, isStuck: true });
+    await time.runTo(time.now() + 30_000);
+    expect(failovers).toHaveLength(16);
+  });
+
   it('computes the node reports once per check, for any number of apps', async () => {
     const { memory } = await slave(cluster('alive', { records: { a: record(), b: record(), c: record() } }));
     let calls = 0;
