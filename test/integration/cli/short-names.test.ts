@@ -57,7 +57,7 @@ async function run(
     SetSecret: call,
     Settings: async (request) => ({
       ...(line.includes(' list ') && select(request.app)),
-      hasSettings: !line.startsWith('adopt'),
+      hasSettings: !line.startsWith('app adopt'),
     }),
     Snapshots: call,
     DeleteSnapshots: call,
@@ -121,11 +121,11 @@ async function run(
     : undefined;
   const result = await covey([...line.split(' '), '--json', ...peerArgs(await startFakePeer(handlers))], env);
   // The plan of a drill sends no request about the app.
-  if (line.startsWith('drill') && result.exitCode === 0) select(JSON.parse(result.stdout).app);
+  if (line.startsWith('debug drill') && result.exitCode === 0) select(JSON.parse(result.stdout).app);
   return { exitCode: result.exitCode, stderr: result.stderr, selected };
 }
 
-test.each([...Object.values(appParameters), 'try APP feature', 'prove APP'])(
+test.each(Object.values(appParameters))(
   'covey %s resolves "shop" to the app and not to its preview',
   async (line) => {
     const { selected, ...result } = await run(line.replace('APP', 'shop'), [preview, shop, blog]);
@@ -155,18 +155,18 @@ test.each([
 
 describe('an app that no longer exists', () => {
   test.each([
-    'backups shop',
-    'files shop data --from-backup',
-    'history shop',
-    'records restore shop --yes',
-    'restore shop --from-backup --yes',
+    'backup list shop',
+    'volume files shop data --from-backup',
+    'app history shop',
+    'cluster records restore shop --yes',
+    'backup restore shop --yes',
     'secret list shop',
-    'snapshots shop',
+    'snapshot list shop',
   ])('is found by covey %s, although its preview still exists', async (line) => {
     expect(await run(line, [preview], [shop.name])).toMatchObject({ exitCode: 0, selected: [shop.name] });
   });
 
-  test.each(['backups shop', 'snapshots shop'])(
+  test.each(['backup list shop', 'snapshot list shop'])(
     'is found by covey %s by its exact name, although that is the short name of a deployed app',
     async (line) => {
       expect(await run(line, [shop], ['shop'])).toMatchObject({ exitCode: 0, selected: ['shop'] });
@@ -174,11 +174,13 @@ describe('an app that no longer exists', () => {
   );
 
   test('is not assumed from a failed operation that had the short name of a deployed app', async () => {
-    expect(await run('snapshots shop', [shop], ['shop'], 'failed')).toMatchObject({ selected: [shop.name] });
+    expect(await run('snapshot list shop', [shop], ['shop'], 'failed')).toMatchObject({
+      selected: [shop.name],
+    });
   });
 
   test('makes its short name ambiguous for a restore from a backup', async () => {
-    const result = await run('restore shop --from-backup --yes', [app('shop', 'staging')], [shop.name]);
+    const result = await run('backup restore shop --yes', [app('shop', 'staging')], [shop.name]);
     expect(result).toMatchObject({ exitCode: 66, stderr: expect.stringContaining(shop.name), selected: [] });
   });
 });

@@ -61,6 +61,7 @@ describe('deploy', () => {
         discardWrites: false,
         convertDatabases: false,
         open: [],
+        settings: '',
         trial: null,
         rehearsal: null,
         rehearsalId: '',
@@ -376,7 +377,7 @@ test('the help lists every command, global option and exit status, and --version
   expect((await covey(['help', 'exit-status'])).stdout).toContain('Exit status:');
   expect((await covey(['help', 'options'])).stdout).toMatch(/--cluster <name>.*COVEY_TOKEN/s);
   for (const name of commandNames) expect(help.stdout).toMatch(new RegExp(`^ {2}${name} `, 'm'));
-  for (const command of ['deploy', 'ca issue']) {
+  for (const command of ['app deploy', 'cluster ca issue']) {
     const { stdout } = await covey([...command.split(' '), '--help']);
     expect(stdout).toMatch(/Examples?:\n {2}covey /);
   }

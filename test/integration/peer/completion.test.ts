@@ -79,10 +79,10 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
 
   test('completes commands, options, choices and paths', async () => {
     expect(await tab('covey s')).toEqual(['status', 'start', 'stop', 'secret', 'snapshot']);
-    expect(await tab('covey deploy --m')).toEqual(['--master']);
-    expect(await tab('covey maintenance ')).toEqual(['on', 'off']);
+    expect(await tab('covey app deploy --m')).toEqual(['--master']);
+    expect(await tab('covey app maintenance ')).toEqual(['on', 'off']);
     expect(await tab('covey check do')).toEqual(['docs']);
-    expect(await tab('covey apps --ca packa')).toEqual(
+    expect(await tab('covey app list --ca packa')).toEqual(
       expect.arrayContaining(['package.json', 'package-lock.json']),
     );
   });
@@ -90,8 +90,8 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
   test('completes names on lines that contain ":" and "=", where bash splits words', async () => {
     const fakePeer = await startPeerWithApps();
     const [option, peer] = peerArgs(fakePeer);
-    expect(await tab(`covey ${option} ${peer} volumes blog`)).toEqual(['blog_master.c83c5']);
-    expect(await tab(`covey ${option} ${peer} deploy repo main --master=`)).toEqual(['node1', 'node2']);
+    expect(await tab(`covey ${option} ${peer} volume list blog`)).toEqual(['blog_master.c83c5']);
+    expect(await tab(`covey ${option} ${peer} app deploy repo main --master=`)).toEqual(['node1', 'node2']);
     expect(await tab(`covey ${option} ${peer} stop blog `)).toEqual(['db', 'web']);
     expect(await tab(`covey ${option} ${peer} cp a blo`)).toEqual(['blog_master.c83c5:']);
     expect(await tab(`covey ${option} ${peer} cp a blog:w`)).toEqual(['web:']);
