@@ -49,7 +49,7 @@ interface CollectorDeps {
 interface FollowedLog {
   follower: FileFollower;
   source: LogSource;
-  groupByApp(entries: LogEntry[]): Map<NamedRecord | undefined, LogEntry[]>;
+  groupByApp(entries: Iterable<LogEntry>): Map<NamedRecord | undefined, LogEntry[]>;
   flushedAt: number;
 }
 
@@ -113,7 +113,7 @@ export async function openLogCollector(deps: CollectorDeps): Promise<LogCollecto
       follow(caddy, { source: REQUEST_SOURCE, groupByApp: createRequestGrouper() });
     for (const [container, app] of appContainers()) {
       const source = { service: container.service, container: container.name };
-      follow(container, { source, groupByApp: (entries) => new Map([[app, entries]]) });
+      follow(container, { source, groupByApp: (entries) => new Map([[app, [...entries]]]) });
     }
     const existing = new Set(deps.containers().map(({ id }) => id));
     for (const [key, log] of logs) await collectLog(key, log, !existing.has(key));

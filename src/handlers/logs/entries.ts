@@ -41,20 +41,25 @@ const dockerLineSchema = z.object({
   time: z.string().regex(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z$/),
 });
 
-/** Parses lines of Docker's `json-file` driver. It skips the damaged ones. */
-export function parseDockerLog(text: string): LogEntry[] {
-  return text.split('\n').flatMap((line) => {
+/**
+ * Parses lines of Docker's `json-file` driver. It skips the damaged ones. An entry that its consumer
+ * drops at once costs the garbage collector much less than one in a list.
+ */
+export function* parseDockerLog(text: string): Generator<LogEntry> {
+  for (const line of text.split('\n')) {
     const parsed =
-      line === '' ? undefined : readJson(line.slice(line.lastIndexOf('\0') + 1), dockerLineSchema);
-    if (parsed === undefined) return [];
+      line === ''
+        ? undefined
+        : readJson(line.includes('\0') ? line.slice(line.lastIndexOf('\0') + 1) : line, dockerLineSchema);
+    if (parsed === undefined) continue;
     const { log, stream, time } = parsed;
     const isComplete = log.endsWith('\n');
-    return {
+    yield {
       time: `${time.slice(0, 19)}.${time.slice(20, -1).padEnd(9, '0')}Z`,
       flag: flagOf(stream, !isComplete),
-      text: isComplete ? log.replace(/\r?\n$/, '') : log,
+      text: isComplete ? log.slice(0, log.endsWith('\r\n') ? -2 : -1) : log,
     };
-  });
+  }
 }
 
 const MAX_FIELD_CHARS = 300;
@@ -66,19 +71,22 @@ const asField = (text: string): string => text.slice(0, MAX_FIELD_CHARS).replace
  * Returns a function that finds the requests in consecutive parts of Caddy's output. The content of each is
  * `CLIENT METHOD STATUS MS HOST PATH`.
  */
-export function createRequestFinder(): (output: readonly LogEntry[]) => (LogEntry & { app: string })[] {
+export function createRequestFinder(): (output: Iterable<LogEntry>) => (LogEntry & { app: string })[] {
   // Docker splits long lines, and a client must not be able to hide behind large headers.
   let start = '';
-  return (output) =>
-    output.flatMap(({ time, flag, text }) => {
+  return (output) => {
+    const requests: (LogEntry & { app: string })[] = [];
+    for (const { time, flag, text } of output) {
       const line = `${start}${text}`;
       start = isPartial(flag) ? line : '';
       const request = isPartial(flag) ? undefined : parseAccessLine(line);
-      if (request === undefined) return [];
+      if (request === undefined) continue;
       const { app, client, method, status, ms, host, uri } = request;
       // Queries and path parameters often have a token or a session.
       const [path = ''] = uri.split(/[?;#]/, 1);
       const fields = [client, method, `${status}`, `${Math.round(ms)}`, host, path];
-      return { app, time, flag: 'o', text: fields.map(asField).join(' ') };
-    });
+      requests.push({ app, time, flag: 'o', text: fields.map(asField).join(' ') });
+    }
+    return requests;
+  };
 }
