@@ -2,6 +2,7 @@
 // Replaces the lab's machines. Requires h2load (nghttp2-client).
 // Usage: `npm run bench:previous-release`
 // docs/design/benchmarks.md explains the table that it prints.
+import { availableParallelism } from 'node:os';
 import * as lab from '../lab/lab.ts';
 import { PREVIOUS_RELEASE, upAtRelease, upgradeNodes } from '../lab/releases.ts';
 import { sleepOrThrow } from '../src/lib/sleep.ts';
@@ -15,9 +16,10 @@ import { median } from './statistics.ts';
 
 const NODES = ['node1', 'node2', 'node3'];
 const APPS = Array.from({ length: 10 }, (_, index) => `benchidle${index + 1}`);
-const [SETTLE_S, IDLE_S] = [45, 60];
-/** The rounds together must be long enough to include the peer's work on the access log. */
-const [ROUNDS, REQUESTS] = [7, 15_000];
+const [SETTLE_S, IDLE_S] = [40, 40];
+/** The load must be long enough to include the peer's work on the access log. */
+const [LOAD_S, REQUESTS_PER_ROUND] = [40, 10_000];
+const MEASURED = [...NODE_SERVICES, 'dockerd'];
 
 const print = (line: string) => void process.stdout.write(`${line}\n`);
 const [cleanup, signal] = [createCleanup(), stopSignal()];
@@ -27,25 +29,36 @@ async function measureIdle(): Promise<Record<string, number>> {
   await sleepOrThrow(SETTLE_S * 1_000, signal);
   const nodes = await Promise.all(NODES.map((node) => measureIdleUsage(node, IDLE_S, signal)));
   // The average does not depend on which node is Consul's leader.
-  const average = (field: keyof IdleUsage, services: number) =>
-    sum(nodes.flatMap((usage) => usage.slice(0, services).map((each) => each[field]))) / nodes.length;
+  const averages = (field: keyof IdleUsage) =>
+    MEASURED.map(
+      (_, service) => sum(nodes.map((usage) => usage[service]?.[field] ?? Number.NaN)) / nodes.length,
+    );
+  const memory = averages('memoryMib').slice(0, NODE_SERVICES.length);
   return {
-    'Idle CPU of a node, with dockerd (% of a core)': average('cpuPercent', NODE_SERVICES.length + 1),
-    'Idle CPU of a peer (% of a core)': average('cpuPercent', 1),
-    'Idle memory of a node (MiB)': average('memoryMib', NODE_SERVICES.length),
+    'Idle CPU of a node, with dockerd (% of a core)': sum(averages('cpuPercent')),
+    'Idle memory of a node (MiB)': sum(memory),
+    ...Object.fromEntries(memory.map((mib, service) => [`Idle memory of ${MEASURED[service]} (MiB)`, mib])),
   };
 }
 
 async function measureThroughput(): Promise<Record<string, number>> {
   const [address, site] = [await lab.address('node1'), { host: `${APPS[0]}.lab`, body: IDLE_APP_BODY }];
-  const round = () => measureRequestRate(address, 'h1', REQUESTS, signal, site);
+  const round = () => measureRequestRate(address, 'h1', REQUESTS_PER_ROUND, signal, site);
   await round();
-  const [rates, busyBefore]: [number[], number] = [[], busyMsPerCore()];
-  while (rates.length < ROUNDS) rates.push(await round());
-  const busyMs = busyMsPerCore() - busyBefore;
+  const [startedAt, busyBefore] = [performance.now(), busyMsPerCore()];
+  const rates: number[] = [];
+  const load = async () => {
+    while (performance.now() - startedAt < LOAD_S * 1_000) rates.push(await round());
+  };
+  const [usage] = await Promise.all([measureIdleUsage('node1', LOAD_S, signal), load()]);
+  const busyCores =
+    (availableParallelism() * (busyMsPerCore() - busyBefore)) / (performance.now() - startedAt);
+  const shares = usage.map(({ cpuPercent }) => cpuPercent / busyCores);
   return {
-    'HTTPS requests per second, median': median(rates),
-    'HTTPS requests per busy second, all rounds': (ROUNDS * REQUESTS * 1_000) / busyMs,
+    'HTTPS requests per second': median(rates),
+    // Their work for a request is the same in both releases, so this share does not depend on the machine's speed.
+    'CPU time left for the client and the app (%)': 100 - sum(shares),
+    ...Object.fromEntries(shares.map((share, service) => [`CPU time of ${MEASURED[service]} (%)`, share])),
   };
 }
 

@@ -28,7 +28,13 @@ async function listProcesses(node: string): Promise<string[][]> {
 }
 
 /** Reads `/proc` directly, because a call to the node's Docker would be measured too. */
-async function readCounters(node: string, groups: readonly string[][]) {
+async function readCounters(node: string, listed: readonly string[][]) {
+  // A reload replaces HAProxy's worker, so each container's processes are listed again.
+  const inContainer = async (pid = '') =>
+    (await mustExec(names.machine(node), ['pgrep', '--ns', pid, '--nslist', 'mnt'])).trim().split('\n');
+  const groups = await Promise.all(
+    listed.map((pids, index) => (index < NODE_SERVICES.length ? inContainer(pids[0]) : pids)),
+  );
   const files = groups.flat().flatMap((pid) => [`/proc/${pid}/stat`, `/proc/${pid}/status`]);
   // The exit status is ignored: a child may have exited, and its parent then has its CPU time.
   const { stdout } = await lab.exec(node, ['grep', '-H', '', ...files]);
