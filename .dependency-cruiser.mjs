@@ -129,6 +129,7 @@ const browserSafe = [
   'lib/failover-texts',
   'lib/input-rules',
   'lib/output-block',
+  'lib/problem',
   'lib/setting-changes',
   'lib/shell-quote',
   'lib/site-hosts',
