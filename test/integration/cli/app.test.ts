@@ -189,7 +189,12 @@ describe('covey app', () => {
   test('prints the error and the containers if the record is unreadable', async () => {
     const app = { name, error: 'not JSON', generation: 7 };
     const emptyState = { nodes: [], volumes: [], releases: [], releasesKnown: false, lastOperation: null };
-    const served = await startPeerWithApp({ app, ...emptyState, problems: ['not JSON'] });
+    const served = await startPeerWithApp({
+      app,
+      ...emptyState,
+      problems: ['not JSON'],
+      details: [{ severity: 'error', message: 'not JSON' }],
+    });
     const { stdout, exitCode } = await covey(['app', 'show', name, ...peerArgs(served)]);
     expect(exitCode).toBe(1);
     expect(stdout).toMatch(/^shop_master\.ddb14\n {2}state {7}error\n {2}generation {2}7\n/);
@@ -250,6 +255,7 @@ describe('covey move', () => {
         discardWrites: false,
         convertDatabases: false,
         open: [],
+        settings: '',
         trial: null,
         rehearsal: null,
         rehearsalId: '',

@@ -284,6 +284,17 @@ export const commandCases: Record<string, Case> = {
     handlers: { Releases: async () => ({}) },
     lastLine: { releases: [], problem: '' },
   },
+  top: { args: [], handlers: { Usage: async () => ({}) }, lastLine: { resources: [] } },
+  'app requests': {
+    args: ['shop'],
+    handlers: { Requests: async () => ({ total: 3 }) },
+    lastLine: { total: 3, requests: [] },
+  },
+  'app block': {
+    args: ['shop'],
+    handlers: { Describe: async () => ({ apps: [{ app: 'shop', settings: '{}' }] }) },
+    lastLine: { blocks: [] },
+  },
   'app history': {
     args: [],
     handlers: { History: async () => ({}) },

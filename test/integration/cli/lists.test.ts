@@ -106,8 +106,8 @@ describe('list commands', () => {
     const one = await covey(['app', 'history', 'shop', '--limit', '5', ...peerArgs(served)]);
     expect(one).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1970-01-01T00:00:00Z  shop') });
     expect(requests).toEqual([
-      { app: '', limit: 0, withAudit: false },
-      { app: 'shop', limit: 5, withAudit: false },
+      { app: '', limit: 0, withAudit: true, by: '', since: '', until: '' },
+      { app: 'shop', limit: 5, withAudit: true, by: '', since: '', until: '' },
     ]);
     expect(await covey(['app', 'history', '--limit', '0', ...peerArgs(served)])).toMatchObject({
       exitCode: 64,
@@ -166,7 +166,13 @@ describe('list commands', () => {
     ];
     const problems: string[] = [];
     const notices: string[] = [];
-    const served = await startFakePeer({ Status: async () => ({ nodes, problems, notices }) });
+    const details = () => [
+      ...problems.map((message) => ({ severity: 'error', message })),
+      ...notices.map((message) => ({ severity: 'notice', message })),
+    ];
+    const served = await startFakePeer({
+      Status: async () => ({ nodes, problems, notices, details: details() }),
+    });
     const healthy = await covey(['status', ...peerArgs(served)]);
     expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
     expect(healthy.stdout.split('\n')).toEqual([

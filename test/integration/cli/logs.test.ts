@@ -64,20 +64,7 @@ test('prints each line unchanged to standard output, prefixed with its service',
 
 test('sends all options, and prints timestamps with -t', async () => {
   const { peer, requests } = await startLogsPeer([event('web', 'one')]);
-  const options = [
-    '--service',
-    'web',
-    '--container',
-    'x',
-    '--node',
-    'node2',
-    '--tail',
-    '0',
-    '--since',
-    '2h',
-    '-f',
-    '-t',
-  ];
+  const options = ['web', '--container', 'x', '--node', 'node2', '--tail', '0', '--since', '2h', '-f', '-t'];
   const { stdout } = await covey(['logs', 'shop', ...options, ...peer]);
   expect(stdout).toBe('web | 2026-03-01T10:00:00.123456789Z one');
   expect(requests).toMatchObject([
@@ -160,7 +147,7 @@ test('saved logs name their release, in text and in JSON', async () => {
 test('selects one or several services by position', async () => {
   const { peer, requests } = await startLogsPeer();
   await covey(['logs', 'shop', 'db', ...peer]);
-  const several = await covey(['logs', 'shop', 'web', '--service', 'worker', ...peer]);
+  const several = await covey(['logs', 'shop', 'web', 'worker', ...peer]);
   expect(requests.map(({ service }) => service)).toEqual(['db', '']);
   expect(several.stdout.split('\n').map((line) => line.split(' ')[0])).toEqual(['worker', 'worker']);
   expect((await covey(['logs', 'shop', 'web', 'bd', ...peer])).stderr).toContain('shop has no service bd');

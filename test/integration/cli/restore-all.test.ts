@@ -121,10 +121,7 @@ test('--consul restores the planned backup, and replaces differing entries only 
 
 test.each([
   [['backup', 'restore', 'shop', '--all'], 'specify exactly one of an app, `--all` and `--consul`'],
-  [['backup', 'restore', 'shop', '--all'], 'specify exactly one of'],
-  [['restore', '--consul'], 'require `covey backup restore`'],
-  [['restore', 'shop', '--overwrite'], '`--overwrite` requires `--consul`'],
-  [['restore', '--all'], 'require `covey backup restore`'],
+  [['backup', 'restore', 'shop', '--overwrite'], '`--overwrite` requires `--consul`'],
   [['backup', 'restore', '--all', '--to', 'x'], 'cannot be used with `--volume`, `--snapshot` or `--to`'],
 ])('%j is a usage error', async (args, text) => {
   const { exitCode, stderr } = await covey([...args, '--yes', '--peer', '127.0.0.1:9']);

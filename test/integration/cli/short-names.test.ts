@@ -51,6 +51,10 @@ async function run(
     Releases: call,
     Requests: call,
     Describe: async (request) => (line.startsWith('app block') ? call(request) : {}),
+    ExportProject: async (request) => {
+      select(request.app);
+      throw new CoveyError('refused', 'This peer exports nothing.');
+    },
     Render: call,
     RemoveSecret: call,
     Secrets: call,
@@ -88,7 +92,11 @@ async function run(
     Up: stream,
     Watch: stream,
     Apps: async () => ({ apps: deployed }),
-    Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }], checksAddresses: true }),
+    Nodes: async () => ({
+      nodes: [{ name: 'node1', state: 'alive' }],
+      checksAddresses: true,
+      combinesRules: true,
+    }),
     Backups: async (request) => ({ ...select(request.app), backups: rows }),
     History: async (request) => ({
       ...select(request.app),
@@ -129,7 +137,8 @@ test.each(Object.values(appParameters))(
   'covey %s resolves "shop" to the app and not to its preview',
   async (line) => {
     const { selected, ...result } = await run(line.replace('APP', 'shop'), [preview, shop, blog]);
-    expect(result).toEqual({ exitCode: 0, stderr: '' });
+    const refusal = { exitCode: 72, stderr: expect.stringContaining('This peer exports nothing.') };
+    expect(result).toEqual(line.startsWith('app export') ? refusal : { exitCode: 0, stderr: '' });
     expect(selected.filter((name) => name !== blog.name)).toEqual([shop.name]);
   },
 );
@@ -192,10 +201,10 @@ describe('messages', () => {
   const serve = () =>
     startFakePeer({
       Apps: async () => ({ apps: [shop] }),
-      App: async () => ({ app: shop, problems: [full] }),
+      App: async () => ({ app: shop, problems: [full], details: [{ severity: 'error', message: full }] }),
       async *Snapshot() {
         yield { plan: { app: shop.name, operation: 'snapshot', steps: [{ title: `stop ${shop.name}` }] } };
-        yield { warning: full };
+        yield { warning: full, warningDetail: { message: full } };
         yield { outcome: { app: shop.name, deployId: 'id-1' } };
       },
       Releases: async () => {

@@ -191,8 +191,8 @@ describe('snapshot commands', () => {
     await covey(['volume', 'clone', 'shop', '--volume', 'db', '--to', 'trial', ...peerArgs(served)]);
     const common = { app: 'shop', wait: false, planOnly: false };
     expect(requests).toEqual([
-      { ...common, volumes: [], stop: false },
-      { ...common, volumes: ['db'], stop: true, planOnly: true },
+      { ...common, volumes: [], stop: false, expires: false },
+      { ...common, volumes: ['db'], stop: true, planOnly: true, expires: false },
       { ...common, volume: 'db', to: 'trial' },
     ]);
   });
@@ -240,17 +240,13 @@ describe('snapshot commands', () => {
 
 describe('snapshot remove', () => {
   const name = 'shop_db@2026-03-01T10:00:03.214159@+undone';
-  async function run(args: readonly string[], { problems = [] as string[], apps = [{ name: 'shop' }] } = {}) {
+  async function run(args: readonly string[], { problems = [] as string[] } = {}) {
     const requests: object[] = [];
     const served = await startFakePeer({
-      Apps: async () => ({ apps }),
+      Apps: async () => ({ apps: [{ name: 'shop' }] }),
       DeleteSnapshots: async (request) => {
         requests.push(request);
         return { snapshots: ['n1', 'n2'].map((node) => ({ node, name, kind: 'aside' })), problems };
-      },
-      async *Snapshot({ app }) {
-        requests.push({ snapshotOf: app });
-        yield { plan };
       },
     });
     return { ...(await covey(['snapshot', 'remove', ...args, ...peerArgs(served)])), requests };
@@ -272,9 +268,5 @@ describe('snapshot remove', () => {
 
   test.each([[[name]], [[]]])('sends no request for %j without a terminal', async (args) => {
     expect(await run(args)).toMatchObject({ exitCode: 65, requests: [] });
-  });
-
-  test('still snapshots an app that is named remove', async () => {
-    expect((await run([], { apps: [{ name: 'remove' }] })).requests).toEqual([{ snapshotOf: 'remove' }]);
   });
 });

@@ -8,6 +8,7 @@ import type { NodesReply } from '../../../src/generated/covey/v1/NodesReply.ts';
 import type { Plan } from '../../../src/generated/covey/v1/Plan.ts';
 import type { SettingsReply } from '../../../src/generated/covey/v1/SettingsReply.ts';
 import type { UpRequest__Output as UpRequest } from '../../../src/generated/covey/v1/UpRequest.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { shellQuote } from '../../../src/lib/shell-quote.ts';
 import { cliPath } from '../../support/built-package.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
@@ -62,7 +63,14 @@ const PLAN: Plan = {
 /** Runs a command against a peer with at most one app, and returns what the peer has received. */
 async function run(
   args: string[],
-  cluster: { app?: App; settings?: SettingsReply; plan?: Plan; finalPlan?: Plan; nodes?: NodesReply } = {},
+  cluster: {
+    app?: App;
+    settings?: SettingsReply;
+    plan?: Plan;
+    finalPlan?: Plan;
+    nodes?: NodesReply;
+    hasDataRisk?: boolean;
+  } = {},
 ) {
   const requests: UpRequest[] = [];
   let pushes = 0;
@@ -83,6 +91,8 @@ async function run(
     },
     async *Up(request) {
       requests.push(request);
+      if (request.refuseDataRisks && cluster.hasDataRisk)
+        throw new CoveyError('refused', 'The deploy needs a confirmation.', { reason: 'data-risk' });
       yield { plan: (request.planOnly ? undefined : cluster.finalPlan) ?? cluster.plan ?? PLAN };
       if (!request.planOnly) yield { outcome: { app: 'shop', deployId: 'id-1' } };
     },
@@ -91,7 +101,7 @@ async function run(
   return { ...result, requests, pushes };
 }
 
-test('the first covey up shows the summary, pins its nodes, and ends with the URL', async () => {
+test('the first covey up shows the summary, lets the peer choose the nodes with --yes, and ends with the URL', async () => {
   const dir = await createProject(FILES);
   const { stdout, stderr, requests } = await run(['up', dir, '--domain', 'shop.example.com', '--yes']);
   expect(stderr).toBe('');
@@ -104,8 +114,8 @@ test('the first covey up shows the summary, pins its nodes, and ends with the UR
     { planOnly: true, master: '' },
     {
       app: 'shop',
-      master: 'node2',
-      slave: 'node3',
+      master: '',
+      slave: '',
       addDomains: ['shop.example.com'],
       paths: [{ path: './data', use: 'data', inferred: true }],
       update: false,
@@ -236,13 +246,13 @@ test.each([
 test('a change that drops a volume is not deployed without a confirmation', async () => {
   const warning = { reason: 'volume-removed', message: 'Volume shop_db is removed.' };
   const services = [{ service: 'db', change: 'removed' }];
-  const cluster = { ...fromGit, plan: { ...PLAN, services, warningDetails: [warning] } };
+  const cluster = { ...fromGit, plan: { ...PLAN, services, warningDetails: [warning] }, hasDataRisk: true };
   expect(await run(['env', 'remove', 'shop', 'DB'], cluster)).toMatchObject({
     exitCode: 65,
     // The app's summary is not repeated, and the warning is only in the error.
     stdout: '\nPlan: deploy shop\n  db  removed\n',
     stderr: expect.stringContaining('is removed.'),
-    requests: [{ planOnly: true, variables: { unset: ['DB'] } }],
+    requests: [{ refuseDataRisks: true }, { planOnly: true, variables: { unset: ['DB'] } }],
   });
 });
 

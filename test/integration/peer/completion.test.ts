@@ -24,9 +24,9 @@ const startPeerWithApps = () =>
 describe('covey complete', () => {
   test('completes app and node names from the peer given on the command line', async () => {
     const fakePeer = await startPeerWithApps();
-    const { stdout } = await covey(['complete', '--', ...peerArgs(fakePeer), 'volumes', 'shop']);
+    const { stdout } = await covey(['complete', '--', ...peerArgs(fakePeer), 'volume', 'list', 'shop']);
     expect(stdout).toBe('shop_master.ddb14\ton node1\nshop_qualif.4f94d\ton node2');
-    const equals = await covey(['complete', '--', 'deploy', ...peerArgs(fakePeer), '--master=no']);
+    const equals = await covey(['complete', '--', 'app', 'deploy', ...peerArgs(fakePeer), '--master=no']);
     expect(equals.stdout).toBe('--master=node1\talive\n--master=node2\tfailed');
     for (const command of ['logs', 'exec']) {
       const named = await covey(['complete', '--', command, ...peerArgs(fakePeer), '--node', 'node2']);
@@ -40,12 +40,12 @@ describe('covey complete', () => {
     ['an earlier argument is invalid', ['--peer', 'a:b']],
   ])('prints nothing if %s', async (_, options) => {
     const silent = { exitCode: 0, stdout: '', stderr: '' };
-    expect(await covey(['complete', '--', ...options, 'volumes', ''])).toMatchObject(silent);
+    expect(await covey(['complete', '--', ...options, 'volume', 'list', ''])).toMatchObject(silent);
   });
 
   test('prints nothing if the peer returns an error', async () => {
     const fakePeer = await startFakePeer({});
-    const result = await covey(['complete', '--', ...peerArgs(fakePeer), 'volumes', '']);
+    const result = await covey(['complete', '--', ...peerArgs(fakePeer), 'volume', 'list', '']);
     expect(result).toMatchObject({ exitCode: 0, stdout: '', stderr: '' });
   });
 });

@@ -124,7 +124,7 @@ describe('access', () => {
     ]);
   });
 
-  test('creates a deploy token, revokes it if the peer ignores the restriction, and marks such tokens', async () => {
+  test('creates a deploy token that may add host access, and marks such tokens', async () => {
     const [deployApp = ''] = FAKE_TENANT.apps;
     const token = { id: 'aaaaaaaaaaaa', user: 'alice', deployApp };
     const ui = await openClusterPage('#/access/tokens', ({ responses }) => {
@@ -138,18 +138,12 @@ describe('access', () => {
     await ui.fill('Description', 'CI');
     await ui.select('User', 'alice');
     await ui.select('Permissions', deployApp);
-    await ui.page.locator('dialog button[type=submit]').click();
-    await ui.waitForText('needs a newer version of covey');
-    expect(ui.requests.RemoveToken).toEqual([{ id: token.id }]);
     await ui.page.locator('dialog input[type=checkbox]').click();
     await ui.submit(
       `covey user token add alice --deploy ${deployApp} --allow-host-access --note CI --for 30d`,
     );
     await ui.waitForText('It can become root.');
-    expect(ui.requests.MakeToken).toMatchObject([
-      { deployApp, allowHostAccess: false },
-      { allowHostAccess: true },
-    ]);
+    expect(ui.requests.MakeToken).toMatchObject([{ deployApp, allowHostAccess: true }]);
   });
 
   test('a tenant sees their usage, and makes no call that is reserved for staff', async () => {

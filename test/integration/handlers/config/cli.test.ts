@@ -40,9 +40,9 @@ test('secrets are read from a pipe or a file, and rejected as arguments', async 
     btoa(`anna:${PASSWORD}`),
   );
   expect((await config(`set login.secret ${PASSWORD}`)).stderr).toContain('cannot be an argument');
-  expect((await config('get login.secret')).stdout).toBe('(secret)');
-  await config('unset login.secret');
-  expect(JSON.parse((await config('get login.secret --json')).stderr).error.code).toBe('not-found');
+  expect((await config('show login.secret')).stdout).toBe('(secret)');
+  await config('remove login.secret');
+  expect(JSON.parse((await config('show login.secret --json')).stderr).error.code).toBe('not-found');
 });
 
 test('list shows the overrides of other nodes, and the nodes that are unreachable', async () => {
@@ -51,7 +51,7 @@ test('list shows the overrides of other nodes, and the nodes that are unreachabl
     await startPeer(number, { yaml: `acme: { email: own@example.com }\nlogin: { secret: ${PASSWORD} }` });
   await addMember(4);
   expect((await config('set acme.email ops@example.com')).stdout).toContain('node2 overrides acme.email');
-  expect((await config('get acme.email')).stdout).toBe('ops@example.com');
+  expect((await config('show acme.email')).stdout).toBe('ops@example.com');
   expect((await config('list')).stdout.split('\n')).toEqual([
     'KEY           VALUE            SOURCE',
     'acme.email    ops@example.com  cluster',
