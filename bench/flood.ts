@@ -44,7 +44,7 @@ async function timeRequest(clients: Clients, role: Role, address: string): Promi
   const startedAt = performance.now();
   const status = await clients[role]
     .get(role === 'press' ? '/' : '/release', address, AbortSignal.timeout(PATIENCE_MS))
-    .catch(() => undefined);
+    .catch(() => undefined); // A timeout or a reset is a result: the table counts it as a failed request.
   return status === 200 ? performance.now() - startedAt : Number.POSITIVE_INFINITY;
 }
 
