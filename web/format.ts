@@ -1,5 +1,6 @@
 import { scaleSize } from '../src/lib/bytes.ts';
 import { scaleDuration } from '../src/lib/durations.ts';
+import { linkTo } from '../src/lib/ui-links.ts';
 import { locale, t, translateTerm } from './i18n.ts';
 
 const numberFormat = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
@@ -91,13 +92,6 @@ export const displayUrlOf = (url: string): string => url.replace(/^https?:\/\//,
  * script.
  */
 export const safeSiteUrl = (url: string): string | undefined => (/^https?:\/\//i.test(url) ? url : undefined);
-
-/** Returns the link to the page with these URL segments. */
-export const linkTo = (...segments: string[]): string =>
-  `#/${segments.map(encodeURIComponent).join('/').replace(/\/+$/, '')}`;
-
-/** Returns the link to an app's page, or to one of its tabs. */
-export const appLinkOf = (app: string, ...path: string[]): string => linkTo('app', app, ...path);
 
 /** Returns the link to the page of an operation. */
 export const operationLinkOf = (app: string, id: string): string => linkTo('operation', app, id);

@@ -303,6 +303,7 @@ export const configSchema = settingsGroup({
     secretFile: pathSetting().optional(),
     /**
      * URLs at which users open the web UI. The provider redirects to `/signed-in` on these sites.
+     * Notifications link to the first.
      */
     sites: sitesSetting().prefault([]),
     /** Scopes to request from the provider, separated by spaces. */

@@ -113,7 +113,7 @@ export async function createFeatures(core: PeerCore): Promise<PeerFeatures> {
     nodesFeature(core, volumes, tenants, doctor, resources),
     doctor,
     status,
-    await eventsFeature(core, status),
+    await eventsFeature(core, status, access),
     access,
     metrics,
   ];

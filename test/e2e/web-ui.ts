@@ -20,7 +20,8 @@ export async function openWebUi(browser: Browser, url: string) {
   page.on('pageerror', (error) => errors.push(String(error)));
   page.on('console', (message) => message.text().includes('Content Security') && errors.push(message.text()));
   page.on('request', (request) => {
-    if (/^https?:/.test(request.url()) && !request.url().startsWith(url)) errors.push(request.url());
+    if (/^https?:/.test(request.url()) && new URL(request.url()).origin !== new URL(url).origin)
+      errors.push(request.url());
   });
   await page.goto(url);
   const byRole = (role: string, name: string) => page.locator(`::-p-aria([name="${name}"][role="${role}"])`);

@@ -1,9 +1,9 @@
 import { KeyRound, LogIn, Users } from 'lucide';
 import type { TokensReply__Output as TokensReply } from '../../src/generated/covey/v1/TokensReply.ts';
 import type { UsersReply__Output as UsersReply } from '../../src/generated/covey/v1/UsersReply.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import { type PageProps, useUi } from '../context.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';

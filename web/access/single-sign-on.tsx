@@ -1,6 +1,6 @@
 import { LogIn } from 'lucide';
 import type { ConfigReply__Output as ConfigReply } from '../../src/generated/covey/v1/ConfigReply.ts';
-import { linkTo } from '../format.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { t } from '../i18n.ts';
 import { describeSetting } from '../settings/catalog.ts';
 import { OverrideNotes } from '../settings/override-notes.tsx';

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
 import type { User__Output as User } from '../../src/generated/covey/v1/User.ts';
 import { isEmailAddress, isGrantedSite, USER_NAME } from '../../src/lib/input-rules.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { FormDialog } from '../ui/dialog.tsx';

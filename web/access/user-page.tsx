@@ -1,7 +1,8 @@
 import { UserX } from 'lucide';
 import type { Token__Output as Token } from '../../src/generated/covey/v1/Token.ts';
 import type { User__Output as User } from '../../src/generated/covey/v1/User.ts';
-import { formatDateTime, linkTo } from '../format.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
+import { formatDateTime } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';

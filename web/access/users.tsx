@@ -1,7 +1,8 @@
 import { Plus, Users } from 'lucide';
 import { useState } from 'preact/hooks';
 import type { User__Output as User } from '../../src/generated/covey/v1/User.ts';
-import { formatCount, linkTo } from '../format.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
+import { formatCount } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Badge } from '../ui/badge.tsx';
 import { Button } from '../ui/button.tsx';

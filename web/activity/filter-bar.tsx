@@ -1,6 +1,7 @@
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
-import { capitalize, linkTo } from '../format.ts';
+import { capitalize } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
 import { FilterField, SelectField } from '../ui/fields.tsx';
 import { describeOutcome, initiatorOf, operationTypeOf } from './describe.ts';

@@ -1,5 +1,6 @@
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
-import { appLinkOf, appTitleOf, formatTimeSpan, operationLinkOf } from '../format.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
+import { appTitleOf, formatTimeSpan, operationLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Badge } from '../ui/badge.tsx';
 import { InlineCode } from '../ui/inline-code.tsx';

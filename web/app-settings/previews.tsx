@@ -1,8 +1,9 @@
 import { Trash2 } from 'lucide';
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf, appTitleOf, formatCount, formatRelativeTime } from '../format.ts';
+import { appTitleOf, formatCount, formatRelativeTime } from '../format.ts';
 import { t } from '../i18n.ts';
 import { OperationDialog } from '../operations/operation-dialog.tsx';
 import { Button } from '../ui/button.tsx';

@@ -1,7 +1,7 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { SettingsReply__Output as SettingsReply } from '../../src/generated/covey/v1/SettingsReply.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
-import { appLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { Fetched } from '../state.ts';
 import { useFetched } from '../state.ts';

@@ -1,17 +1,11 @@
 import { Archive, Copy, GitCommitHorizontal, Server } from 'lucide';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { useFailoverTest } from '../app-settings/failover-test.tsx';
 import { AppCharts } from '../charts/app-charts.tsx';
 import { useUi } from '../context.ts';
 import { shortCommit } from '../deployments/entries.ts';
 import { DeploymentTable, FailedDeployAlert, useDeployments } from '../deployments/table.tsx';
-import {
-  appLinkOf,
-  formatCount,
-  formatDuration,
-  formatRelativeTime,
-  formatSize,
-  parseDeployDate,
-} from '../format.ts';
+import { formatCount, formatDuration, formatRelativeTime, formatSize, parseDeployDate } from '../format.ts';
 import { t } from '../i18n.ts';
 import { describeFailover, formatLag, replicaLagOf } from '../overview/protection.ts';
 import { listProblems, ProblemList } from '../problems/list.tsx';

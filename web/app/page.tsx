@@ -1,9 +1,10 @@
 import { PackageX } from 'lucide';
 import type { AppReply__Output as AppReply } from '../../src/generated/covey/v1/AppReply.ts';
 import type { LockHolder__Output as LockHolder } from '../../src/generated/covey/v1/LockHolder.ts';
+import { appLinkOf, appLinksAt, isTimeSegment, linkTo } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import type { PageProps } from '../context.ts';
-import { appLinkOf, formatTimeSpan, linkTo } from '../format.ts';
+import { formatTimeSpan } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';
@@ -19,9 +20,11 @@ export function AppPage({ path: [name = '', tabName = '', ...path] }: PageProps)
   const fetched = useFetched((signal) => callApi<AppReply>('App', { app: name }, signal), name);
   if (fetched.error?.code === 'not-found') return <MissingApp name={name} />;
   const tab = APP_TABS.find((each) => each.name === tabName) ?? APP_TABS[0];
+  // Logs and Requests show the same minutes when the user switches between them.
+  const timedLinks: Partial<Record<string, string>> = appLinksAt(name, path.findLast(isTimeSegment) ?? '');
   const tabs = APP_TABS.map((each) => ({
     ...each,
-    href: appLinkOf(name, each.name),
+    href: timedLinks[each.name] ?? appLinkOf(name, each.name),
     isCurrent: each === tab,
   }));
   return (

@@ -1,10 +1,11 @@
 import { Box, Play, RotateCw, ScrollText, Square, SquareTerminal } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { AppContainer__Output as Container } from '../../src/generated/covey/v1/AppContainer.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { useServiceUsage } from '../charts/app-charts.tsx';
 import { useUi } from '../context.ts';
 import { describeMember, type StatusLabel } from '../facts.ts';
-import { appLinkOf, capitalize, formatCount, formatNumber, formatSize } from '../format.ts';
+import { capitalize, formatCount, formatNumber, formatSize } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
 import { Badge } from '../ui/badge.tsx';
 import { LinkButton } from '../ui/button.tsx';

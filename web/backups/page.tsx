@@ -1,5 +1,6 @@
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { type PageProps, useUi } from '../context.ts';
-import { appTitleOf, linkTo } from '../format.ts';
+import { appTitleOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { PageHeader } from '../ui/layout.tsx';
 import { AppBackups } from './app-backups.tsx';

@@ -1,6 +1,6 @@
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf } from '../format.ts';
 import { AppBackups } from './app-backups.tsx';
 import { WithBackupStore } from './store.tsx';
 import { TenantBackups } from './tenant.tsx';

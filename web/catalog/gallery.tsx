@@ -4,8 +4,8 @@ import type { CatalogEntry__Output as CatalogEntry } from '../../src/generated/c
 import type { CatalogReply__Output as CatalogReply } from '../../src/generated/covey/v1/CatalogReply.ts';
 import type { TemplateLogo__Output as TemplateLogo } from '../../src/generated/covey/v1/TemplateLogo.ts';
 import { searchCatalog, templateIdOf } from '../../src/lib/catalog.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { callApi, streamApi } from '../api.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useDraft } from '../new-app/use-draft.ts';
 import { useFetchedOnce } from '../state.ts';

@@ -1,9 +1,9 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../src/generated/covey/v1/HeldSnapshot.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../src/generated/covey/v1/SnapshotsReply.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
-import { appLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { SelectField } from '../ui/fields.tsx';

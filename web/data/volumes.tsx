@@ -1,8 +1,9 @@
 import { CopyPlus, Database, FolderOpen } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Volume__Output as Volume } from '../../src/generated/covey/v1/Volume.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf, formatTimeSpan } from '../format.ts';
+import { formatTimeSpan } from '../format.ts';
 import { rich, t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Badge } from '../ui/badge.tsx';

@@ -1,7 +1,7 @@
 import { ArrowLeft, History } from 'lucide';
+import { appLinkOf, linkTo } from '../../src/lib/ui-links.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf, linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { FollowedOperation } from '../operations/page.tsx';
 import { ErrorAlert } from '../ui/alert.tsx';

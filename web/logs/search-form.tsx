@@ -1,6 +1,7 @@
 import { Search } from 'lucide';
 import { useState } from 'preact/hooks';
 import { MINUTE_MS } from '../../src/lib/durations.ts';
+import { isTimeSegment } from '../../src/lib/ui-links.ts';
 import { t } from '../i18n.ts';
 import { Button } from '../ui/button.tsx';
 import { Field, TextField } from '../ui/fields.tsx';
@@ -26,7 +27,7 @@ const MINUTES_AROUND = { before: 5, after: 1 };
 /** Returns the search for the minutes around a URL segment with Unix milliseconds. Any other text selects no period. */
 export function searchAround(segment: string): LogSearch {
   const minuteAt = (minutes: number) =>
-    /^\d{13}$/.test(segment)
+    isTimeSegment(segment)
       ? `${new Date(Number(segment) + minutes * MINUTE_MS).toISOString().slice(0, 16)}Z`
       : '';
   return { since: minuteAt(-MINUTES_AROUND.before), until: minuteAt(MINUTES_AROUND.after), pattern: '' };

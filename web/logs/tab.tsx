@@ -1,8 +1,9 @@
 import { ArrowDown, Download, Pause, Play, ScrollText } from 'lucide';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
 import { saveFile } from '../data/save-file.ts';
-import { appLinkOf, formatCount, formatDateTime, formatNumber } from '../format.ts';
+import { formatCount, formatDateTime, formatNumber } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert, ErrorAlert } from '../ui/alert.tsx';
 import { Badge } from '../ui/badge.tsx';

@@ -1,9 +1,9 @@
 import { FileCode, GitBranch, Import, LayoutGrid, Lock } from 'lucide';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { Gallery } from '../catalog/gallery.tsx';
 import { InstallForm } from '../catalog/install-form.tsx';
 import type { PageProps } from '../context.ts';
 import { useUi } from '../context.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { PageHeader } from '../ui/layout.tsx';
 import { Empty } from '../ui/states.tsx';

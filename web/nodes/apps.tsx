@@ -1,10 +1,11 @@
 import { Box, Copy } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
+import { appLinkOf, linkTo } from '../../src/lib/ui-links.ts';
 import { AppStatusBadge } from '../app/status-badge.tsx';
 import { useUi } from '../context.ts';
 import { isMasterLost } from '../facts.ts';
-import { appLinkOf, appTitleOf, linkTo } from '../format.ts';
+import { appTitleOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Button } from '../ui/button.tsx';
 import { Section } from '../ui/layout.tsx';

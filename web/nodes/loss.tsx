@@ -4,9 +4,10 @@ import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts'
 import type { NodeDemand__Output as NodeDemand } from '../../src/generated/covey/v1/NodeDemand.ts';
 import type { NodeLoss__Output as NodeLoss } from '../../src/generated/covey/v1/NodeLoss.ts';
 import type { StatusReply__Output as StatusReply } from '../../src/generated/covey/v1/StatusReply.ts';
+import { appLinkOf, linkTo } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import type { StatusLabel } from '../facts.ts';
-import { appLinkOf, appTitleOf, formatSize, formatTimeSpan, linkTo } from '../format.ts';
+import { appTitleOf, formatSize, formatTimeSpan } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';

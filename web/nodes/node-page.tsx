@@ -1,7 +1,7 @@
 import { Box, LayoutDashboard, ServerCrash, ServerOff, Stethoscope } from 'lucide';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Button } from '../ui/button.tsx';
 import { PageHeader } from '../ui/layout.tsx';

@@ -1,9 +1,10 @@
 import { Box } from 'lucide';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { NodeLoadCharts } from '../charts/node-charts.tsx';
 import { useUi } from '../context.ts';
 import { isNodeReachable } from '../facts.ts';
-import { formatCount, formatNumber, formatSize, linkTo } from '../format.ts';
+import { formatCount, formatNumber, formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { LinkButton } from '../ui/button.tsx';

@@ -1,8 +1,9 @@
 import { SearchX } from 'lucide';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
 import { describeNodeState } from '../facts.ts';
-import { formatCount, linkTo } from '../format.ts';
+import { formatCount } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Menu } from '../ui/menu.tsx';
 import { Meter } from '../ui/meter.tsx';

@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import { isNodeReachable } from '../facts.ts';
-import { appLinkOf, appTitleOf, formatCount, formatDateTime } from '../format.ts';
+import { appTitleOf, formatCount, formatDateTime } from '../format.ts';
 import { t } from '../i18n.ts';
 import { FormDialog } from '../ui/dialog.tsx';
 import { Checkbox, RadioGroup, SelectField } from '../ui/fields.tsx';

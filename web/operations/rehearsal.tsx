@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import { CATALOG_PREFIX } from '../../src/lib/catalog.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import type { UiOperation } from '../../src/ui/operations.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf, appTitleOf, formatTimeSpan } from '../format.ts';
+import { appTitleOf, formatTimeSpan } from '../format.ts';
 import { rich, t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';

@@ -1,11 +1,12 @@
 import { SearchX } from 'lucide';
 import { useMemo, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { AppStatusBadge } from '../app/status-badge.tsx';
 import { Sparkline, useRequestSummaries } from '../charts/sparkline.tsx';
 import { useUi } from '../context.ts';
 import { describeAppState } from '../facts.ts';
-import { appLinkOf, appTitleOf, displayUrlOf, formatCount, parseDeployDate } from '../format.ts';
+import { appTitleOf, displayUrlOf, formatCount, parseDeployDate } from '../format.ts';
 import { locale, t } from '../i18n.ts';
 import { containsWords, searchTextOf, wordsOf } from '../search/match.ts';
 import { FilterField, Segmented } from '../ui/fields.tsx';

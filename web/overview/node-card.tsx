@@ -1,9 +1,10 @@
 import { Server } from 'lucide';
 import { useState } from 'preact/hooks';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
 import { describeNodeState, isMasterLost, isNodeReachable } from '../facts.ts';
-import { formatCount, formatSize, linkTo } from '../format.ts';
+import { formatCount, formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Badge } from '../ui/badge.tsx';
 import { classes } from '../ui/classes.ts';

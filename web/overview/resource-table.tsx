@@ -1,7 +1,8 @@
 import type { AppResources__Output as AppResources } from '../../src/generated/covey/v1/AppResources.ts';
 import type { UsageReply__Output as UsageReply } from '../../src/generated/covey/v1/UsageReply.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
-import { appLinkOf, appTitleOf, formatNumber, formatSize } from '../format.ts';
+import { appTitleOf, formatNumber, formatSize } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';

@@ -1,8 +1,9 @@
 import { Archive, HeartPulse, ShieldCheck, Timer } from 'lucide';
 import { DAY_MS } from '../../src/lib/durations.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
 import { describeAppState } from '../facts.ts';
-import { appLinkOf, appTitleOf, formatNumber, formatRelativeTime } from '../format.ts';
+import { appTitleOf, formatNumber, formatRelativeTime } from '../format.ts';
 import { rich, t } from '../i18n.ts';
 import { RemedyButton } from '../problems/list.tsx';
 import { addReplicaAction } from '../problems/remedies.ts';

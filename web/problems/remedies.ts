@@ -2,9 +2,10 @@ import type { StatusReason } from '../../src/cluster/status-reasons.ts';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
+import { appLinkOf, appLinksAt, isLoggedProblem, LOGGED_PROBLEMS, linkTo } from '../../src/lib/ui-links.ts';
 import type { SnapshotSelection } from '../data/delete-snapshots.tsx';
 import { isMasterLost, isNodeReachable } from '../facts.ts';
-import { appLinkOf, formatRecentTime, linkTo } from '../format.ts';
+import { formatRecentTime } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { UiAction } from '../operations/actions.ts';
 
@@ -79,16 +80,13 @@ export function addReplicaAction(app: App, nodes: readonly Node[]): UiAction | u
   return best && { kind: 'replica', app, on: best.name };
 }
 
-/** The reasons and kinds of the problems that an app's output may explain. */
-const LOG_KEYS = ['crash-loop', 'out-of-memory', 'out-of-processes', 'service', 'site'];
-
 /** The tabs that help with the problems of an app, by the reason or else the kind of the problem. */
 const HELPFUL_TABS = [
   { keys: ['site-exposed', 'certificate', 'route'], tab: 'domains', title: t('Show the domains') },
   { keys: ['automation-denied'], tab: 'settings', title: t('Show the settings') },
   { keys: ['store-filled', 'disk-limit-exceeded'], tab: 'data', title: t('Show the data') },
   { keys: ['replication-heavy'], tab: 'requests', title: t('Show the requests') },
-  { keys: LOG_KEYS, tab: 'logs', title: t('Show the logs') },
+  { keys: LOGGED_PROBLEMS, tab: 'logs', title: t('Show the logs') },
   { keys: ['replica', 'volume', 'snapshot'], tab: 'data', title: t('Show the data') },
 ];
 
@@ -109,11 +107,10 @@ export function pagesAtStartOf(
   { kind, reason, app }: Pick<Problem, 'kind' | 'reason' | 'app'>,
   since: number,
 ) {
-  const isInLogs = LOG_KEYS.includes(reason) || LOG_KEYS.includes(kind);
-  if (!isInLogs || since === 0) return [];
-  const time = formatRecentTime(since);
+  if (!isLoggedProblem({ kind, reason }) || since === 0) return [];
+  const [time, links] = [formatRecentTime(since), appLinksAt(app, `${since}`)];
   return [
-    { title: t('Logs at {}', time), href: appLinkOf(app, 'logs', '', `${since}`) },
-    { title: t('Requests at {}', time), href: appLinkOf(app, 'requests', `${since}`) },
+    { title: t('Logs at {}', time), href: links.logs },
+    { title: t('Requests at {}', time), href: links.requests },
   ];
 }

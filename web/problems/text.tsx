@@ -1,5 +1,5 @@
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
-import { appLinkOf } from '../format.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
 
 /** A problem's message. With `linksApp`, the name of its app links to the app's page. */

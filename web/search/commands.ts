@@ -13,10 +13,11 @@ import {
   Square,
 } from 'lucide';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
+import { appLinkOf, linkTo } from '../../src/lib/ui-links.ts';
 import { APP_TABS } from '../app/tabs.ts';
 import type { UiContext } from '../context.ts';
 import { isMasterLost } from '../facts.ts';
-import { appLinkOf, appTitleOf, displayUrlOf, linkTo } from '../format.ts';
+import { appTitleOf, displayUrlOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { actionTitleOf } from '../operations/action-texts.ts';
 import type { UiAction } from '../operations/actions.ts';

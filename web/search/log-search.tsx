@@ -1,8 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../src/generated/covey/v1/LogsEvent.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { type ApiError, streamApi } from '../api.ts';
-import { appLinkOf, appTitleOf, formatCount, formatDateTime, formatNumber } from '../format.ts';
+import { appTitleOf, formatCount, formatDateTime, formatNumber } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';

@@ -2,10 +2,11 @@ import type { HistoryReply__Output as HistoryReply } from '../../src/generated/c
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
 import type { ReleasesReply__Output as ReleasesReply } from '../../src/generated/covey/v1/ReleasesReply.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { OperationTable } from '../activity/table.tsx';
 import { callApi } from '../api.ts';
 import { type PageProps, useUi } from '../context.ts';
-import { appLinkOf, formatDateTime } from '../format.ts';
+import { formatDateTime } from '../format.ts';
 import { t, translateTerm } from '../i18n.ts';
 import { AppTable } from '../overview/app-table.tsx';
 import { useFetched } from '../state.ts';

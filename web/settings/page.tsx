@@ -1,7 +1,7 @@
 import { Bell, Globe, RefreshCw, SlidersHorizontal } from 'lucide';
 import type { ConfigReply__Output as ConfigReply } from '../../src/generated/covey/v1/ConfigReply.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { type PageProps, useUi } from '../context.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { Alert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';

@@ -3,10 +3,10 @@ import type { DnsNode__Output as DnsNode } from '../../src/generated/covey/v1/Dn
 import type { DnsReply__Output as DnsReply } from '../../src/generated/covey/v1/DnsReply.ts';
 import type { DnsZone__Output as DnsZone } from '../../src/generated/covey/v1/DnsZone.ts';
 import type { FloatingIpReply__Output as FloatingIpReply } from '../../src/generated/covey/v1/FloatingIpReply.ts';
+import { linkTo } from '../../src/lib/ui-links.ts';
 import { callApi } from '../api.ts';
 import { useUi } from '../context.ts';
 import type { StatusLabel } from '../facts.ts';
-import { linkTo } from '../format.ts';
 import { t } from '../i18n.ts';
 import { useFetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';

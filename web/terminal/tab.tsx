@@ -1,10 +1,10 @@
 import { Lock, RefreshCw, SquareTerminal } from 'lucide';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { AppContainer__Output as AppContainer } from '../../src/generated/covey/v1/AppContainer.ts';
+import { appLinkOf } from '../../src/lib/ui-links.ts';
 import type { ApiError } from '../api.ts';
 import type { AppTabProps } from '../app/tab-props.ts';
 import { useUi } from '../context.ts';
-import { appLinkOf } from '../format.ts';
 import { t } from '../i18n.ts';
 import { ErrorAlert } from '../ui/alert.tsx';
 import { Button } from '../ui/button.tsx';

@@ -1,22 +1,33 @@
 import type { ClusterContext } from '../../cluster/context.ts';
+import { ifAvailable } from '../../cluster/memory.ts';
 import type { NotificationResult } from '../../generated/covey/v1/NotificationResult.ts';
 import { asCoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { AccessFeature } from '../access/feature.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { StatusFeature } from '../status/index.ts';
 import { EVENT_ACCESS_RULES } from './rules.ts';
 import { watchHandler } from './watch.ts';
 import { createWebhookLoader } from './webhooks/channels.ts';
+import { uiOriginOf } from './webhooks/links.ts';
 import { createWebhooks, type Webhooks } from './webhooks/webhooks.ts';
 
 /** Detects cluster events, and sends them to `covey cluster watch` and to the configured webhooks. */
 export async function eventsFeature(
-  { settings, gossip, proxies, cluster: { node, kv, memory, peer, logger } }: Core,
+  { settings, gossip, proxies, peers, cluster: { node, kv, memory, peer, logger } }: Core,
   { problemTimes }: StatusFeature,
+  { admission }: Pick<AccessFeature, 'admission'>,
 ): Promise<Feature> {
+  const uiOrigin = () =>
+    uiOriginOf({
+      sites: settings.login.get().sites,
+      address: ifAvailable(() => memory.members())?.find(({ name }) => name === node)?.address,
+      port: peers.port,
+      acceptsBrowsers: peers.tls !== undefined && admission.acceptsTokens(),
+    });
   const load = createWebhookLoader(logger);
   const webhooks = createWebhooks(
-    { node, memory, problemTimes, gossip, logger, hasLiveRecords: proxies.hasLiveRecords },
+    { node, memory, problemTimes, gossip, logger, uiOrigin, hasLiveRecords: proxies.hasLiveRecords },
     await load(settings.webhooks.get()),
   );
   return {

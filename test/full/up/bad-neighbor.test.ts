@@ -1,5 +1,9 @@
 // One app misbehaves on node1, next to a healthy one. The tests run in order.
 
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
@@ -27,6 +31,9 @@ volumes:
 
 const [culprit, neighbor] = [useProject('culprit'), useProject('neighbor')];
 let traffic: ReturnType<typeof startTraffic>;
+let token: string;
+const alerts: string[] = [];
+const cleanup = new AsyncDisposableStack();
 
 const status = async () => (await culprit.attempt('status')).all.replace(/\s+/g, ' ');
 
@@ -63,6 +70,22 @@ async function watchNeighbor(): Promise<void> {
   traffic = startTraffic('neighbor.lab', '/release', ['node3'], await rootCertificate('node3'));
 }
 
+/** Adds a receiver in Slack's format, on this machine's address in the lab network. */
+async function receiveAlerts(): Promise<void> {
+  const host = (await lab.address('node1')).replace(/\d+$/, '1');
+  const server = createServer(async (request, response) => {
+    alerts.push(JSON.parse(await text(request)).text);
+    response.end();
+  });
+  await once(cleanup.use(server).listen(0, host), 'listening');
+  const url = `http://${host}:${(server.address() as AddressInfo).port}/`;
+  await neighbor.write({ 'hook.yml': JSON.stringify({ url, format: 'slack', kinds: ['problem'] }) });
+  await neighbor.covey('cluster', 'config', 'set', 'webhooks.night', '--file', 'hook.yml');
+  cleanup.defer(
+    async () => void (await must('node1', 'covey', 'cluster', 'config', 'remove', 'webhooks.night')),
+  );
+}
+
 beforeAll(async () => {
   for (const [name, project] of Object.entries({ culprit, neighbor })) {
     await project.write({ 'compose.yaml': COMPOSE }, NOTES_TEMPLATE);
@@ -70,6 +93,7 @@ beforeAll(async () => {
   }
 }, 600_000);
 afterAll(() => traffic?.end());
+afterAll(() => cleanup.disposeAsync());
 
 it('lists the resources of both apps', async () => {
   const memoryOf = async () =>
@@ -94,6 +118,9 @@ it('kills and names the app that leaks memory, and fails over no app', async () 
 });
 
 it('names the app that keeps crashing', async () => {
+  token = await createUserToken('night-shift', '--role', 'operator');
+  cleanup.defer(async () => void (await runOn('node1', ['covey', 'user', 'remove', 'night-shift'])));
+  await receiveAlerts();
   await culprit.write({
     'compose.yaml': COMPOSE.replace(
       'volumes:\n  data:',
@@ -114,41 +141,40 @@ volumes:
     .toContain('service worker of culprit keeps crashing, most recently with status 3');
 });
 
-it('leads from the resolved crash loop to its log and its requests in the web UI, which blocks the client', async () => {
-  onTestFinished(async () => void (await runOn('node1', ['covey', 'user', 'remove', 'night-shift'])));
+it('leads from the alert of a crash loop to its log and its requests in the web UI, which blocks the client', async () => {
   const site = { host: 'culprit.lab', path: '/exploit', ca: await rootCertificate('node3') };
   await requestVia('node3', site);
-  // A problem that has lasted less than a minute is not listed afterwards.
-  const crashLoopAgeMs = async () => {
-    const { times } = JSON.parse((await runOn('node1', ['covey', 'status', '--json'])).stdout);
-    return Date.now() - times.find(({ text }) => text.includes('keeps crashing'))?.since;
-  };
-  await expect.poll(crashLoopAgeMs, { ...WAIT, interval: 5_000 }).toBeGreaterThan(61_000);
+  const crashAlerts = () => alerts.filter((each) => /^(?!No longer).*keeps crashing/.test(each));
+  await expect.poll(crashAlerts, WAIT).not.toEqual([]);
   await culprit.write({ 'compose.yaml': COMPOSE });
   await culprit.covey('up', '--yes');
   await expect.poll(status, WAIT).not.toContain('keeps crashing');
 
-  const token = await createUserToken('night-shift', '--role', 'operator');
+  expect(crashAlerts()).toHaveLength(1);
+  const link = new URL(crashAlerts()[0]?.split('\n').at(-1) ?? '');
   await using browser = await launchChromium();
-  const ui = await openWebUi(browser, `https://${await lab.address('node1')}:7700`);
+  const ui = await openWebUi(browser, link.href);
   ui.page.setDefaultTimeout(60_000);
   await ui.signIn(token);
-  const follow = async (tab: string) => {
-    await ui.open('');
-    await ui.page.locator('summary::-p-text(recently resolved)').click();
-    const link = `[aria-label="Resolved problems"] li:has(a[href$="/culprit"]) a[href*="/${tab}/"]`;
-    await ui.page.locator(link).click();
-  };
-  await follow('logs');
   await ui.waitForText('worker has given up');
-  await follow('requests');
+  expect(await ui.textsOf('h1')).toEqual([expect.stringContaining('culprit')]);
+  await ui.byRole('link', 'Requests').click();
   await ui.waitForText('GET culprit.lab/exploit');
+  expect(ui.page.url()).toContain(`/requests/${link.hash.split('/').at(-1)}`);
   const [{ client }] = JSON.parse(
     await culprit.covey('app', 'requests', 'culprit', '--grep', 'exploit', '--json'),
   ).requests;
   await ui.click(`Block ${client}`);
   await ui.submit('Block');
   await expect.poll(async () => (await requestVia('node3', site)).status, WAIT).toBe(403);
+
+  // The list of resolved problems leads to the same log.
+  await ui.open('');
+  await ui.page.locator('summary::-p-text(recently resolved)').click();
+  await ui.page
+    .locator('[aria-label="Resolved problems"] li:has(a[href$="/culprit"]) a[href*="/logs/"]')
+    .click();
+  await ui.waitForText('worker has given up');
   expect(ui.errors).toEqual([]);
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { shellQuote } from '../../../src/lib/shell-quote.ts';
+import { appLinkOf } from '../../../src/lib/ui-links.ts';
 import {
-  appLinkOf,
   causeOf,
   formatRelativeTime,
   formatSize,

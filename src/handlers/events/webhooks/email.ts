@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import type { SendMailOptions } from 'nodemailer';
 import { CoveyError } from '../../../lib/errors.ts';
 import { unlessAborted } from '../../../lib/unless-aborted.ts';
-import { truncateMessageText, type WebhookMessage } from './formats.ts';
+import { textWithLink, truncateMessageText, type WebhookMessage } from './formats.ts';
 import { type NotificationChannel, receiverNameOf, type WebhookDeliveryLimits } from './queue.ts';
 
 interface EmailReceiver {
@@ -75,8 +75,8 @@ const withoutControls = (text: string): string => text.replace(/[\p{Cc}\p{Zl}\p{
 function composeEmail({ from, to }: EmailReceiver, messages: readonly WebhookMessage[]): SendMailOptions {
   const count = messages.length > 1 ? `${messages.length} events: ` : '';
   const summary = truncateMessageText(withoutControls(messages[0]?.text ?? ''), MAX_SUBJECT_LENGTH);
-  const paragraphs = messages.slice(0, MAX_LISTED_EVENTS).map(({ at, kind, text }) => {
-    return `${new Date(at).toISOString().slice(0, 19)}Z ${kind}\n${truncateMessageText(withoutControls(text))}`;
+  const paragraphs = messages.slice(0, MAX_LISTED_EVENTS).map(({ at, kind, text, link }) => {
+    return `${new Date(at).toISOString().slice(0, 19)}Z ${kind}\n${textWithLink({ text: withoutControls(text), link })}`;
   });
   if (messages.length > MAX_LISTED_EVENTS)
     paragraphs.push(`Events not listed: ${messages.length - MAX_LISTED_EVENTS}.`);

@@ -13,6 +13,8 @@ export interface WebhookMessage {
    * The human-readable text. It may contain untrusted input, so no receiver may parse it as markup.
    */
   text: string;
+  /** The URL of the event's page in the web UI, or empty. */
+  link: string;
   /** The JSON body for the format `json`. */
   body: string;
 }
@@ -43,6 +45,10 @@ const MAX_TEXT_LENGTH = 2_000;
 export const truncateMessageText = (text: string, maxLength: number = MAX_TEXT_LENGTH): string =>
   text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`;
 
+/** Returns the text for a person, with the link on its own line. */
+export const textWithLink = ({ text, link }: Pick<WebhookMessage, 'text' | 'link'>): string =>
+  link ? `${truncateMessageText(text)}\n${link}` : truncateMessageText(text);
+
 const bearer = (secret: string | undefined): Record<string, string> =>
   secret === undefined ? {} : { Authorization: `Bearer ${secret}` };
 
@@ -59,17 +65,14 @@ const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: WebhookM
     },
   }),
 
-  slack: ({ url }, { text }) => ({
+  slack: ({ url }, message) => ({
     method: 'POST',
     url,
     headers: JSON_TYPE,
     // Slack treats only these three characters as control characters. `mrkdwn: false` disables
     // formatting such as `*`.
     body: JSON.stringify({
-      text: truncateMessageText(text)
-        .replaceAll('&', '&amp;')
-        .replaceAll('<', '&lt;')
-        .replaceAll('>', '&gt;'),
+      text: textWithLink(message).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
       mrkdwn: false,
       link_names: false,
       unfurl_links: false,
@@ -78,19 +81,23 @@ const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: WebhookM
   }),
 
   // Matrix deduplicates requests that have the same transaction ID.
-  matrix: ({ url, secret }, { id, text }) => ({
+  matrix: ({ url, secret }, message) => ({
     method: 'PUT',
-    url: new URL(`${url.pathname.replace(/\/$/, '')}/${encodeURIComponent(id)}${url.search}`, url),
+    url: new URL(`${url.pathname.replace(/\/$/, '')}/${encodeURIComponent(message.id)}${url.search}`, url),
     headers: { ...JSON_TYPE, ...bearer(secret) },
     // A plain `body` is not markup, and an empty `m.mentions` keeps `@room` from notifying anyone.
-    body: JSON.stringify({ msgtype: 'm.text', body: truncateMessageText(text), 'm.mentions': {} }),
+    body: JSON.stringify({ msgtype: 'm.text', body: textWithLink(message), 'm.mentions': {} }),
   }),
 
-  ntfy: ({ url, secret }, { kind, text }) => ({
+  ntfy: ({ url, secret }, message) => ({
     method: 'POST',
     url,
-    body: truncateMessageText(text),
-    headers: { 'Content-Type': 'text/plain; charset=utf-8', 'X-Title': `covey: ${kind}`, ...bearer(secret) },
+    body: textWithLink(message),
+    headers: {
+      'Content-Type': 'text/plain; charset=utf-8',
+      'X-Title': `covey: ${message.kind}`,
+      ...bearer(secret),
+    },
   }),
 };
 

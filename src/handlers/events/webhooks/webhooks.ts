@@ -10,6 +10,7 @@ import { type ClusterEvent, createClusterEvent, matchesEventFilter } from '../de
 import { isReportedOperation, operationFinishedEvent, operationStartedEvent } from '../detect/operations.ts';
 import type { Webhook } from './channels.ts';
 import type { WebhookMessage } from './formats.ts';
+import { pageOfEvent } from './links.ts';
 import { createWebhookQueue, type WebhookQueue } from './queue.ts';
 import { type ChannelEvent, createSenderElection } from './sender.ts';
 
@@ -30,10 +31,14 @@ interface ReceiverQueue extends WebhookQueue<WebhookMessage & ChannelEvent> {
   running?: Promise<void>;
 }
 
-export function createWebhooks(
-  deps: ClusterEventDeps & { gossip: Pick<NodeGossip, 'states' | 'publish'>; logger: Logger },
-  initial: readonly Webhook[],
-): Webhooks {
+interface WebhooksDeps extends ClusterEventDeps {
+  gossip: Pick<NodeGossip, 'states' | 'publish'>;
+  logger: Logger;
+  /** Returns where a browser can open the web UI, if it can. */
+  uiOrigin(): string | undefined;
+}
+
+export function createWebhooks(deps: WebhooksDeps, initial: readonly Webhook[]): Webhooks {
   const { node, gossip, logger } = deps;
   const startedAt = Date.now();
   const election = createSenderElection(gossip);
@@ -83,7 +88,7 @@ export function createWebhooks(
   function enqueue(events: readonly ChannelEvent[]): void {
     for (const { event, channel } of events) {
       const hook = hooks.get()[channel];
-      if (hook) queues.get(hook)?.push({ ...messageOf(event, node), event, channel });
+      if (hook) queues.get(hook)?.push({ ...messageOf(event, deps), event, channel });
     }
   }
 
@@ -93,7 +98,7 @@ export function createWebhooks(
     replace,
     sendTest: async (signal) => {
       if (hooks.get().length > 0)
-        return await Promise.all(hooks.get().map((hook) => testWebhook(hook, node, signal)));
+        return await Promise.all(hooks.get().map((hook) => testWebhook(hook, deps, signal)));
       const hint =
         'Add a receiver with `covey cluster config set webhooks.NAME`. See docs/guides/notifications.md, "Add a webhook".';
       return [{ node, error: `${node} has no webhooks or email settings.`, hint }];
@@ -129,13 +134,18 @@ export function createWebhooks(
   };
 }
 
-async function testWebhook(hook: Webhook, node: string, signal: AbortSignal): Promise<NotificationResult> {
+async function testWebhook(
+  hook: Webhook,
+  deps: WebhooksDeps,
+  signal: AbortSignal,
+): Promise<NotificationResult> {
+  const { node } = deps;
   if ('error' in hook)
     return { node, receiver: hook.name, error: hook.error.message, hint: hook.error.hint ?? '' };
   const { name: receiver, limits, prepare } = hook.channel;
   const text = `This is a test notification from ${node}.`;
   const send = prepare([
-    messageOf(createClusterEvent('notification.test', { at: Date.now(), node }, text, {}), node),
+    messageOf(createClusterEvent('notification.test', { at: Date.now(), node }, text, {}), deps),
   ]);
   try {
     await send(AbortSignal.any([signal, AbortSignal.timeout(limits.timeout)]));
@@ -147,13 +157,13 @@ async function testWebhook(hook: Webhook, node: string, signal: AbortSignal): Pr
 }
 
 /**
- * Builds a message whose body is that of `covey cluster watch --json`, plus the sending node and a unique
- * ID.
+ * Builds a message whose body is that of `covey cluster watch --json`, plus the sending node, a unique
+ * ID and a link.
  */
-function messageOf(
-  { kind, at, app = '', node = '', text, details }: ClusterEvent,
-  from: string,
-): WebhookMessage {
-  const id = randomUUID();
-  return { id, kind, from, at, text, body: JSON.stringify({ id, from, kind, at, app, node, text, details }) };
+function messageOf(event: ClusterEvent, { node: from, uiOrigin }: WebhooksDeps): WebhookMessage {
+  const { kind, at, app = '', node = '', text, details } = event;
+  const [id, origin] = [randomUUID(), uiOrigin()];
+  const link = origin === undefined ? '' : `${origin}/${pageOfEvent(event)}`;
+  const body = JSON.stringify({ id, from, kind, at, app, node, text, link, details });
+  return { id, kind, from, at, text, link, body };
 }

@@ -117,7 +117,8 @@ export async function startPeer(
   } as unknown as Core;
   const secrets = secretsFeature(core);
   const feature = configFeature(core, secrets, settings);
-  const [access, events] = [await accessFeature(core), await eventsFeature(core, {} as StatusFeature)];
+  const access = await accessFeature(core);
+  const events = await eventsFeature(core, {} as StatusFeature, access);
   const all = [secrets, feature, access, events];
   const handlersOf = (service: 'Cluster' | 'Peer') =>
     Object.assign({}, ...all.map(({ handlers }) => handlers?.[service]));

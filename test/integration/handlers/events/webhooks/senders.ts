@@ -24,7 +24,12 @@ export function useSenders() {
   /** Starts a node's webhook sender with these settings. */
   async function startSender(
     settings: readonly object[],
-    options: { limits?: Partial<WebhookDeliveryLimits>; name?: string; hasLiveRecords?: () => boolean } = {},
+    options: {
+      limits?: Partial<WebhookDeliveryLimits>;
+      name?: string;
+      hasLiveRecords?: () => boolean;
+      uiOrigin?: string;
+    } = {},
   ) {
     const { name = 'node1', limits, hasLiveRecords = () => true } = options;
     const lines: Record<string, unknown>[] = [];
@@ -36,7 +41,14 @@ export function useSenders() {
     for (const hook of hooks)
       if ('channel' in hook) hook.channel.limits = { ...hook.channel.limits, retryDelay: 5, ...limits };
     const sender = createWebhooks(
-      { node: name, memory, hasLiveRecords, gossip: joinGossip(name), logger },
+      {
+        node: name,
+        memory,
+        hasLiveRecords,
+        gossip: joinGossip(name),
+        logger,
+        uiOrigin: () => options.uiOrigin,
+      },
       hooks,
     );
     const stop = new AbortController();

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { buildWebhookRequest } from '../../../../../src/handlers/events/webhooks/formats.ts';
 
 const text = 'deploy of shop has failed: <!channel> *no* `disk` & <https://evil.example|log in> @room';
-const message = { from: 'node1', at: 0, id: 'i1', kind: 'operation.failed', text, body: '{}' };
+const message = { from: 'node1', at: 0, id: 'i1', kind: 'operation.failed', text, link: '', body: '{}' };
 const requestIn = (
   format: 'slack' | 'matrix' | 'ntfy',
   url = 'https://chat.example.com/hook?a=b',
@@ -42,3 +42,12 @@ it('a text is truncated to 2,000 characters', () => {
   const { body } = requestIn('ntfy', undefined, { text: 'a'.repeat(9_000) });
   expect([body.length, body.at(-1)]).toEqual([2_000, '…']);
 });
+
+it.each(['slack', 'matrix', 'ntfy'] as const)(
+  'the %s format keeps the link of a truncated text',
+  (format) => {
+    const link = 'https://covey.example.com/#/app/shop';
+    const { body } = requestIn(format, undefined, { text: 'a'.repeat(9_000), link });
+    expect(body.replace('\\n', '\n')).toContain(`…\n${link}`);
+  },
+);
