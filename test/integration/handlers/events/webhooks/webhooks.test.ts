@@ -22,7 +22,7 @@ const eventually = (check: () => void) => vi.waitFor(check, { timeout: 10_000 })
 describe('a webhook receiver', () => {
   test('gets a signed event with the same fields as in `covey watch`', async () => {
     const { url, received } = await createReceiver();
-    const { operation } = await startSender([{ url, secret: 'geheim' }]);
+    const { operation } = await startSender([{ url, secret: 'geheim' }], { uiOrigin: 'https://covey.test' });
     operation('r1', 'failed', { durationMs: 1_200, error: new Error('no disk') });
     await eventually(() => expect(received).toHaveLength(1));
     const [{ headers, body, message } = { headers: {}, body: '', message: {} }] = received;
@@ -34,6 +34,7 @@ describe('a webhook receiver', () => {
       app: APP,
       node: 'node1',
       text: `Operation "deploy" of ${APP} failed: no disk`,
+      link: `https://covey.test/#/activity/${APP}`,
       details: { operation: 'deploy', id: 'r1', by: 'alice', elapsedMs: '1200', error: 'no disk' },
     });
     expect(headers).toMatchObject({
