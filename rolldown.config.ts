@@ -1,8 +1,10 @@
 // Builds `dist/`, which an installed covey runs: the CLI and the peer as plain JavaScript, bundled
 // with all their imports. The package therefore has no dependencies, and users never have to
 // compile native modules. A checkout runs the sources instead.
+
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { defineConfig, type Plugin } from 'rolldown';
 import { checkoutCommit } from './src/lib/commit.ts';
 
@@ -32,16 +34,32 @@ const withoutSsh: Plugin = {
 };
 
 /**
- * Loads `node:http` with `require`. An `import` evaluates all of its exports, and `WebSocket` loads
- * the complete implementation of `fetch`.
+ * Loads the modules of Node.js with `require`. An `import` evaluates all exports of a module, including
+ * the lazy ones: `WebSocket` in `node:http` loads the complete implementation of `fetch`.
  */
-const lazyHttpExports: Plugin = {
-  name: 'lazy-http-exports',
+const lazyBuiltinExports: Plugin = {
+  name: 'lazy-builtin-exports',
   resolveId: {
-    filter: { id: /^(node:)?http$/ },
-    handler: (_, __, { kind }) => (kind === 'import-statement' ? '\0http' : null),
+    filter: { id: /^(node:)?(http|util|zlib|crypto|fs|tls|net|process)$/ },
+    handler: (id, _, { kind }) =>
+      kind === 'import-statement' ? `\0builtin:${id.replace('node:', '')}` : null,
   },
-  load: { filter: { id: /^\0http$/ }, handler: () => "module.exports = require('node:http');" },
+  load: {
+    filter: { id: /^\0builtin:/ },
+    handler: (id) => `module.exports = require('node:${id.split(':')[1]}');`,
+  },
+};
+
+/** Parses the proto files during the build. It would be a third of the CLI's start time. */
+const parsedProtoFiles: Plugin = {
+  name: 'parsed-proto-files',
+  load: {
+    filter: { id: /src[\\/]rpc[\\/]proto-schema\.ts$/ },
+    async handler(id) {
+      const { protoSchema } = await import(pathToFileURL(id).href);
+      return `export const protoSchema = JSON.parse(${JSON.stringify(JSON.stringify(protoSchema))});`;
+    },
+  },
 };
 
 /**
@@ -136,7 +154,7 @@ const program = defineConfig({
   },
   platform: 'node',
   transform: { target: 'node26', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
-  plugins: [withoutSsh, lazyHttpExports, modulePaths, ascii, licences],
+  plugins: [withoutSsh, lazyBuiltinExports, parsedProtoFiles, modulePaths, ascii, licences],
   output: { dir: 'dist', cleanDir: true, comments: false },
 });
 

@@ -1,12 +1,10 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { z } from 'zod';
 import { cliVariables, loadCliEnvironment } from '../config/cli-environment.ts';
-import { renewedCertificatePath } from '../config/schema.ts';
+import { renewedCertificatePath } from '../config/default-paths.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readIfExists } from '../lib/files.ts';
-import { DEFAULT_PEER_PORT, formatPeerTarget, type PeerTarget, parsePeerTarget } from '../rpc/dial.ts';
+import { formatPeerTarget, type PeerTarget, parsePeerTarget } from '../rpc/dial.ts';
 import { loadTls, type TlsKeys } from '../rpc/tls.ts';
 import { findSavedCluster, preferPeer, selectedClusterName } from './clusters.ts';
 import type { ConnectionOptions } from './suggestions.ts';
@@ -71,7 +69,8 @@ export async function loadPeerAccess(command: Command): Promise<PeerAccess> {
   const peers = options.peer ?? (environment.peers.length > 0 ? environment.peers : cluster?.peers);
   const tlsDir = options.tlsDir ?? (environment.tlsDir || cluster?.tlsDir);
   const targets = (peers ?? [cliVariables.COVEY_PEERS.fallback]).map(parsePeerTarget);
-  const others = async () => (peers === undefined ? await loadCachedPeers(caller.stateDir) : []);
+  const others = async () =>
+    peers === undefined ? await (await import('./cached-peers.ts')).loadCachedPeers(caller.stateDir) : [];
   const loadTokenKeys = async () =>
     await tokenKeys(options, {
       token: options.tlsDir === undefined ? environment.token : '',
@@ -138,28 +137,6 @@ async function loadCertificateKeys(
       throw thrown; // report the error of the preferred certificate
     }),
   );
-}
-
-/** The fallbacks are limited, because each node that is down costs several seconds. */
-const MAX_FALLBACK_PEERS = 4;
-
-/** The required part of the file in which a node's peer caches the cluster state. */
-const routesCacheSchema = z.object({ members: z.array(z.object({ name: z.string(), address: z.string() })) });
-
-/**
- * Returns the peers that this node's peer has cached. Returns none on a machine that is not a node.
- */
-export async function loadCachedPeers(stateDir: string): Promise<PeerTarget[]> {
-  try {
-    const { members } = routesCacheSchema.parse(
-      JSON.parse(await readFile(join(stateDir, 'routes.json'), 'utf8')),
-    );
-    return members
-      .slice(0, MAX_FALLBACK_PEERS)
-      .map(({ name, address }) => ({ name, host: address, port: DEFAULT_PEER_PORT }));
-  } catch {
-    return []; // the caller reports the real cause: the local peer is unreachable
-  }
 }
 
 /** Converts a pair of flags such as `--x` and `--no-x` to the API's "on", "off" or empty. */

@@ -1,4 +1,4 @@
-import { DEFAULT_STATE_DIR, DEFAULT_TLS_DIR } from './schema.ts';
+import { DEFAULT_STATE_DIR, DEFAULT_TLS_DIR } from './default-paths.ts';
 
 /** The CLI's environment variables, with their defaults and descriptions. */
 export const cliVariables = {

@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import { logLevels } from '../lib/logger.ts';
 import { DEFAULT_PROXY_RANGE } from '../lib/node-ports.ts';
+import { DEFAULT_STATE_DIR, DEFAULT_TLS_DIR } from './default-paths.ts';
 import {
   addressesSetting,
   addressSetting,
@@ -24,18 +25,6 @@ import {
   textSetting,
   webhooksSetting,
 } from './setting-types.ts';
-
-/** The default certificate directory. */
-export const DEFAULT_TLS_DIR = '/etc/covey/tls';
-
-/** The default directory of the peer's state files. */
-export const DEFAULT_STATE_DIR = '/var/lib/covey';
-
-/**
- * Returns the path of the node's renewed certificate. It is in the state directory because the peer
- * cannot write to the certificate directory.
- */
-export const renewedCertificatePath = (state: string): string => `${state}/tls/node.pem`;
 
 /** The default name of the volume driver in compose files. */
 export const defaultDriver = 'anybox/buttervolume:latest';

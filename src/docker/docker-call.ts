@@ -1,7 +1,6 @@
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { abortError } from '../lib/command.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { abortError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { toleratesStalls } from '../lib/stalls.ts';
 import { startTimeout } from '../lib/timeout.ts';

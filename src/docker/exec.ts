@@ -1,8 +1,7 @@
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type Docker from 'dockerode';
-import { abortError } from '../lib/command.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { abortError, CoveyError } from '../lib/errors.ts';
 import { pollWithoutTimeout } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';

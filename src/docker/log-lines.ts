@@ -1,6 +1,6 @@
 import { addAbortSignal, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { abortError } from '../lib/command.ts';
+import { abortError } from '../lib/errors.ts';
 import { findReadableTail } from '../lib/readable-tail.ts';
 import {
   abortableUntilStarted,

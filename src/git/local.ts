@@ -1,13 +1,13 @@
 import { getSystemErrorName } from 'node:util';
 import { GitConstructError, type SimpleGit, simpleGit } from 'simple-git';
 import {
-  abortError,
   baseEnvironment,
   type CommandOptions,
   commandFailure,
   commandNotStarted,
   commandTimeout,
 } from '../lib/command.ts';
+import { abortError } from '../lib/errors.ts';
 
 interface LocalGitOptions extends Pick<CommandOptions, 'accept' | 'env' | 'signal'> {
   cwd: string;

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { execa, type Options, type Result } from 'execa';
-import { CoveyError } from './errors.ts';
+import { abortError, CoveyError } from './errors.ts';
 import { KILLED_WORK_HINT } from './out-of-memory.ts';
 import { withOutput } from './output-block.ts';
 
@@ -301,16 +301,6 @@ export const commandNotStarted = (file: string, label: string, cwd: string): Cov
 
 export const commandTimeout = (label: string, timeoutMs: number): CoveyError =>
   new CoveyError('timeout', `${label} timed out after ${timeoutMs / 1000} s.`);
-
-/** Returns the error for an aborted call. That is the signal's reason if it is a CoveyError. */
-export function abortError(signal: AbortSignal, label: string): CoveyError {
-  const reason: unknown = signal.reason;
-  if (reason instanceof CoveyError) return reason;
-  const timedOut = reason instanceof Error && reason.name === 'TimeoutError';
-  return timedOut
-    ? new CoveyError('timeout', `${label} timed out.`)
-    : new CoveyError('cancelled', `${label} was cancelled.`);
-}
 
 function text(value: unknown): string {
   return typeof value === 'string' ? value : '';

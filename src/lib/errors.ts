@@ -102,3 +102,13 @@ export const serviceNotFoundError = (app: string, service: string, known: Iterab
   new CoveyError('not-found', `${app} has no service ${service}.`, {
     hint: `Choose one of these services: ${[...known].join(', ')}.`,
   });
+
+/** Returns the error for an aborted call. That is the signal's reason if it is a CoveyError. */
+export function abortError(signal: AbortSignal, label: string): CoveyError {
+  const reason: unknown = signal.reason;
+  if (reason instanceof CoveyError) return reason;
+  const timedOut = reason instanceof Error && reason.name === 'TimeoutError';
+  return timedOut
+    ? new CoveyError('timeout', `${label} timed out.`)
+    : new CoveyError('cancelled', `${label} was cancelled.`);
+}

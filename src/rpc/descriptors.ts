@@ -1,5 +1,14 @@
+import type { PackageDefinition } from '@grpc/proto-loader';
 import protobuf from 'protobufjs';
 import descriptors from 'protobufjs/ext/descriptor.js';
+import { loadProtoFiles, PROTO_DIRECTORY } from './proto-files.ts';
+
+/** Returns the definitions for gRPC reflection. */
+export function reflectionDefinition(): PackageDefinition {
+  const fileDescriptorProtos = encodeFileDescriptors(loadProtoFiles({ keepCase: true }), PROTO_DIRECTORY);
+  // The reflection service uses only the file descriptors of a definition.
+  return { covey: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos } };
+}
 
 /**
  * Returns one encoded FileDescriptorProto for each file of `root`, as protoc would write it, with

@@ -9,11 +9,12 @@ import type { Logger } from '../lib/logger.ts';
 import { adaptStream, adaptUnary, type CallEnvironment } from './adapt.ts';
 import { createWaitingBulkStreams, type WaitingBulkStreams } from './bulk/server.ts';
 import { bulkDirectionOf } from './bulk/wire.ts';
+import { reflectionDefinition } from './descriptors.ts';
 import { PING_TIMEOUT_MS } from './dial.ts';
 import { type GateLimits, installAuthGate } from './gate.ts';
 import type { Admission, Caller, RpcHandlers, WatchCall } from './handler.ts';
 import { createThrottledWarn, listenOnPeerPort, type RawProtocol } from './listener.ts';
-import { clusterMethods, peerMethods, reflectionDefinition } from './proto.ts';
+import { clusterMethods, peerMethods } from './proto.ts';
 import type { TlsMaterial } from './tls.ts';
 
 export interface RpcServer {

@@ -1,7 +1,6 @@
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { abortError } from '../lib/command.ts';
-import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { abortError, asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { startTimeout } from '../lib/timeout.ts';

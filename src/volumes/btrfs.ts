@@ -1,7 +1,7 @@
 import { lstat, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { abortError, type CommandResult, runCommand } from '../lib/command.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { type CommandResult, runCommand } from '../lib/command.ts';
+import { abortError, CoveyError } from '../lib/errors.ts';
 import { ifExists } from '../lib/files.ts';
 import { shellQuote } from '../lib/shell-quote.ts';
 import { btrfsIoctl, type SubvolumeEntry, type SubvolumeMetadata } from './btrfs-ioctl.ts';

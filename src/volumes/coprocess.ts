@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { abortError, baseEnvironment, commandTimeout, lastLines } from '../lib/command.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { baseEnvironment, commandTimeout, lastLines } from '../lib/command.ts';
+import { abortError, CoveyError } from '../lib/errors.ts';
 import { withOutput } from '../lib/output-block.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { abortError } from '../lib/command.ts';
+import { abortError } from '../lib/errors.ts';
 
 /**
  * Runs `work` after all earlier calls with the same key have finished. Aborting `signal` stops the

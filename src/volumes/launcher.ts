@@ -4,7 +4,7 @@ import { constants as fileFlags, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { constants } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { abortError } from '../lib/command.ts';
+import { abortError } from '../lib/errors.ts';
 import { hasCode } from '../lib/files.ts';
 import { createCoprocessSessions, NO_TIMEOUT_MS } from './coprocess.ts';
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { readInBatches } from '../lib/batch-stream.ts';
-import { abortError, baseEnvironment } from '../lib/command.ts';
-import { CoveyError } from '../lib/errors.ts';
+import { baseEnvironment } from '../lib/command.ts';
+import { abortError, CoveyError } from '../lib/errors.ts';
 
 /** The path of the volume in the sandbox. */
 export const SANDBOX_VOLUME_PATH = '/data';

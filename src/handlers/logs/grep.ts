@@ -1,7 +1,7 @@
 // Selects entries with zstd and grep. Only the matches pass through the peer, and a user's pattern cannot stall it.
 import { execa } from 'execa';
-import { abortError, backgroundEnvironment, baseEnvironment, streamSettings } from '../../lib/command.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { backgroundEnvironment, baseEnvironment, streamSettings } from '../../lib/command.ts';
+import { abortError, CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import { type LogEntry, toEntry } from './entries.ts';
 import type { LogQuery } from './query.ts';

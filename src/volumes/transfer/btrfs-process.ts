@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
-import { abortError, commandFailure, lastLines } from '../../lib/command.ts';
-import { CoveyError } from '../../lib/errors.ts';
+import { commandFailure, lastLines } from '../../lib/command.ts';
+import { abortError, CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import { type CommandExit, launchCommand } from '../launcher.ts';
 import { transferEnvironment } from './priority.ts';

@@ -1,6 +1,5 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { abortError } from '../../lib/command.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { abortError, asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { countTransferredBytes } from '../../lib/transfer-gc.ts';
 import { createWatched } from '../../lib/watched.ts';

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { loadCachedPeers } from '../../../src/cli/options.ts';
+import { loadCachedPeers } from '../../../src/cli/cached-peers.ts';
 import { createCleanup, startServer } from '../peer/support.ts';
 import { unresponsivePort } from '../peer/unresponsive-port.ts';
 import { certificates, covey, useCertificates } from './run-cli.ts';

@@ -1,6 +1,6 @@
 import { readInBatches } from '../../../lib/batch-stream.ts';
-import { abortError, lastLines } from '../../../lib/command.ts';
-import { CoveyError } from '../../../lib/errors.ts';
+import { lastLines } from '../../../lib/command.ts';
+import { abortError, CoveyError } from '../../../lib/errors.ts';
 import { withOutput } from '../../../lib/output-block.ts';
 import type { RemoteHost, RemoteProcess } from '../remote.ts';
 

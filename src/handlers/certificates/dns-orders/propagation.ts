@@ -1,7 +1,6 @@
 import { Resolver } from 'node:dns/promises';
-import { abortError } from '../../../lib/command.ts';
 import { formatElapsed, MINUTE_MS } from '../../../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { abortError, asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { pollFor } from '../../../lib/retry.ts';
 import { parseDnsServer, queryRecordSet } from '../../ingress/index.ts';
 import type { ChallengeZone } from './zones.ts';

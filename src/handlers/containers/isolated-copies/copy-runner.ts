@@ -13,9 +13,8 @@ import { type HealthTimes, waitUntilUp } from '../../../engine/actions/health.ts
 import { isServerError } from '../../../engine/actions/readiness/baseline.ts';
 import { type RegainImage, startRelease } from '../../../engine/actions/start-release.ts';
 import type { Action } from '../../../engine/plan.ts';
-import { abortError } from '../../../lib/command.ts';
 import { formatDuration } from '../../../lib/durations.ts';
-import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { abortError, asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { ifExists } from '../../../lib/files.ts';
 import { sleep } from '../../../lib/sleep.ts';
 import { warningFields } from '../../../lib/warnings.ts';
