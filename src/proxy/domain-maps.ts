@@ -3,7 +3,7 @@ import { incrementalFlatMap } from '../lib/incremental.ts';
 import { memoizeByObject } from '../lib/memoize.ts';
 import { compareCodeUnits, type DomainMap, renderDomainMap } from '../render/haproxy/domains.ts';
 import type { GoodParts } from './good-parts.ts';
-import type { DomainMapEntries } from './haproxy/domain-map.ts';
+import type { MapEntries } from './haproxy/runtime-map.ts';
 import { nextHostOwners } from './shared-hosts.ts';
 import { type HaproxyConfigPart, haproxyPartName, splitHaproxyParts } from './swarm.ts';
 
@@ -11,7 +11,7 @@ type Parts = ReadonlyMap<string, HaproxyConfigPart>;
 
 export interface RenderedDomains extends Pick<DomainMap, 'owners'> {
   /** Sorted by host. */
-  entries: DomainMapEntries;
+  entries: MapEntries;
 }
 
 interface DomainRoute {

@@ -9,8 +9,8 @@ import { blockMapPathOf } from '../../render/haproxy/port-blocks.ts';
 import { retainedServerState } from '../../render/haproxy/state.ts';
 import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
-import { createDomainMap, type DomainMapEntries } from './domain-map.ts';
 import type { HaproxyCommand } from './runtime.ts';
+import { createRuntimeMap, type MapEntries } from './runtime-map.ts';
 
 /** Controls the node's HAProxy through its files, its runtime API and its master process. */
 export interface HaproxyControl {
@@ -31,7 +31,7 @@ export interface HaproxyControl {
    * and on disk); `cancelled` if the call became outdated
    */
   apply(
-    desired: { config: string; map: DomainMapEntries; blocks?: DomainMapEntries },
+    desired: { config: string; map: MapEntries; blocks?: MapEntries },
     signal: AbortSignal,
     outdated?: AbortSignal,
   ): Promise<void>;
@@ -68,9 +68,9 @@ export function createHaproxy(options: {
   pace?: ReloadThrottle;
 }): HaproxyControl {
   const { paths, exec, runtime, master, pace = createReloadThrottle() } = options;
-  const domains = createDomainMap(paths.map, runtime);
+  const domains = createRuntimeMap(paths.map, runtime);
   const blocksPath = blockMapPathOf(paths.map);
-  const blocked = createDomainMap(blocksPath, runtime);
+  const blocked = createRuntimeMap(blocksPath, runtime);
 
   let accepted: readonly string[] = [];
   const validate = async (config: string, signal: AbortSignal): Promise<void> => {

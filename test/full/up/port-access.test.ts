@@ -33,11 +33,13 @@ while (1) {
 const service = (port: number, keys: string) =>
   `{ build: ., restart: unless-stopped, init: true, command: [perl, /server.pl, "${port}"], ${keys} }`;
 const COMPOSE = `services:
-  plain: ${service(8000, `ports: ["${PORTS.plain}:8000"]`)}
+  plain: ${service(8000, `ports: ["${PORTS.plain}:8000"], volumes: ["data:/data"]`)}
   internal: ${service(8000, `ports: ["${PORTS.internal}:8000"], networks: [back]`)}
   home: ${service(PORTS.host, 'network_mode: host')}
 networks:
   back: { internal: true }
+volumes:
+  data:
 `;
 const { covey, write } = useProject(APP);
 
@@ -155,6 +157,30 @@ it("both are restored after the node's rules were deleted", async () => {
   );
   await expectOwnAddressEverywhere();
   await expect.poll(() => addressSeenVia('node2', PORTS.host), WAIT).toBe('closed');
+});
+
+it('a block closes the ports through every node, also after a restore, a rename and a restart of HAProxy', async () => {
+  const seenEverywhere = () => Promise.all(NODES.map((node) => addressSeenVia(node, PORTS.plain)));
+  async function expectOnlyThisMachineBlocked(): Promise<void> {
+    for (const node of NODES) {
+      const seenFromNode = async () => addressSeenFrom(node, [], await lab.address(node), PORTS.plain);
+      await expect.poll(seenFromNode, WAIT).toBe(SUBSTITUTE);
+    }
+    await expect.poll(seenEverywhere, WAIT).toEqual(['closed', 'closed', 'closed']);
+  }
+  await covey('snapshot', 'create', APP, '--wait');
+  await covey('app', 'block', APP, ownAddress);
+  await expectOnlyThisMachineBlocked();
+  await covey('snapshot', 'restore', APP, '--yes', '--wait');
+  await covey('app', 'rename', APP, 'renamed-callers', '--yes', '--wait');
+  try {
+    await must('node3', 'docker', 'restart', 'covey-haproxy');
+    await expectOnlyThisMachineBlocked();
+  } finally {
+    await covey('app', 'rename', 'renamed-callers', APP, '--yes', '--wait');
+  }
+  await covey('app', 'block', APP, ownAddress, '--remove');
+  await expectOwnAddressEverywhere();
 });
 
 it('a narrower rule closes open connections, and a wider one closes none', async () => {

@@ -11,8 +11,8 @@ import type { Logger } from '../../../lib/logger.ts';
 import { singleLine } from '../../../lib/output-block.ts';
 import { poll } from '../../../lib/retry.ts';
 import { createWatched } from '../../../lib/watched.ts';
-import { createDomainMap } from '../../../proxy/haproxy/domain-map.ts';
 import type { HaproxyCommand } from '../../../proxy/haproxy/runtime.ts';
+import { createRuntimeMap } from '../../../proxy/haproxy/runtime-map.ts';
 import { publishedRoutesOf } from '../../../proxy/published-routes.ts';
 import { SUBSTITUTE_CLIENT_ADDRESS } from '../../../render/haproxy/published-ports.ts';
 import type { HaproxySettings } from '../../../render/haproxy/settings.ts';
@@ -50,7 +50,7 @@ export function createClientAddresses(deps: {
   logger: Pick<Logger, 'warn'>;
 }): ClientAddresses {
   const { engine, runtime, mapPath, logger } = deps;
-  const localNetworks = createDomainMap(mapPath, runtime);
+  const localNetworks = createRuntimeMap(mapPath, runtime);
   const replies = createContainerReplies((id, work, signal) =>
     withNetworkOf(engine, { id, imageOf: deps.peerContainer }, work, signal),
   );

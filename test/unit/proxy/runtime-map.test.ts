@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { createDomainMap, domainMapCommands, parseDomainMap } from '../../../src/proxy/haproxy/domain-map.ts';
+import { createRuntimeMap, mapCommands, parseShownMap } from '../../../src/proxy/haproxy/runtime-map.ts';
 
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
@@ -18,7 +18,7 @@ it('generates commands only for the entries that differ', () => {
     'b.example.com': 'node-node2',
     'd.example.com': 'node-node1',
   });
-  expect(domainMapCommands('/m', live, desired)).toEqual([
+  expect(mapCommands('/m', live, desired)).toEqual([
     'set map /m b.example.com node-node2',
     'add map /m d.example.com node-node1',
     'del map /m c.example.com',
@@ -26,10 +26,10 @@ it('generates commands only for the entries that differ', () => {
 });
 
 it('parses the output of "show map"', () => {
-  expect(parseDomainMap('0x5581 a.example.com node-node1\n0x5582 b.example.com node-node2\n')).toEqual(
+  expect(parseShownMap('0x5581 a.example.com node-node1\n0x5582 b.example.com node-node2\n')).toEqual(
     map({ 'a.example.com': 'node-node1', 'b.example.com': 'node-node2' }),
   );
-  expect(parseDomainMap('').size).toBe(0);
+  expect(parseShownMap('').size).toBe(0);
 });
 
 it('putReachable adds only entries whose backends exist, including "away-" entries', async () => {
@@ -43,7 +43,7 @@ it('putReachable adds only entries whose backends exist, including "away-" entri
   };
   const path = join(directory, 'domains.map');
   const desired = map({ 'a.example.com': 'away-node-n1', 'b.example.com': 'away-node-n2' });
-  await createDomainMap(path, runtime).putReachable(desired, new AbortController().signal);
+  await createRuntimeMap(path, runtime).putReachable(desired, new AbortController().signal);
   expect(commands).toEqual([`add map ${path} a.example.com away-node-n1`]);
 });
 
@@ -52,7 +52,7 @@ it('generates commands that turn any live map into the desired one', async () =>
   await fc.assert(
     fc.property(maps, maps, (live, desired) => {
       const now = new Map(live);
-      for (const command of domainMapCommands('/m', live, desired)) {
+      for (const command of mapCommands('/m', live, desired)) {
         const [verb, , , key = '', value = ''] = command.split(' ');
         if (verb === 'del') now.delete(key);
         else now.set(key, value);
@@ -66,7 +66,7 @@ it("throws HAProxy's error for a rejected update, and still writes the file", as
   const directory = await mkdtemp(join(tmpdir(), 'covey-map-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   const runtime = async (line: string) => (line.startsWith('show') ? '' : 'Unknown map identifier.');
-  const control = createDomainMap(join(directory, 'domains.map'), runtime);
+  const control = createRuntimeMap(join(directory, 'domains.map'), runtime);
   const put = control.put(map({ 'a.example.com': 'node-node1' }), new AbortController().signal);
   await expect(put).rejects.toMatchObject({
     code: 'failed',
@@ -86,10 +86,10 @@ it('updates HAProxy even if the file cannot be written, and writes it on the nex
     live = '0x1 a.example.com node-node1';
     return '';
   };
-  const control = createDomainMap(join(blockingFile, 'domains.map'), runtime);
+  const control = createRuntimeMap(join(blockingFile, 'domains.map'), runtime);
   const desired = map({ 'a.example.com': 'node-node1' });
   await expect(control.put(desired, new AbortController().signal)).rejects.toThrow('domains.map');
-  expect(parseDomainMap(live)).toEqual(desired);
+  expect(parseShownMap(live)).toEqual(desired);
   await rm(blockingFile);
   await control.put(desired, new AbortController().signal);
   expect(await readFile(join(blockingFile, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');

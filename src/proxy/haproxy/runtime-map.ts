@@ -6,39 +6,35 @@ import { AWAY_BACKEND_PREFIX } from '../../render/haproxy/domains.ts';
 import { awaitBoth } from '../await-both.ts';
 import type { HaproxyCommand } from './runtime.ts';
 
-/** Maps each host to the prefix of a backend name, as `renderDomainMap` returns it. */
-export type DomainMapEntries = ReadonlyMap<string, string>;
+/** Neither a key nor a value contains white space. */
+export type MapEntries = ReadonlyMap<string, string>;
 
-/** Controls HAProxy's domain map, both the file that HAProxy starts with and its copy in memory. */
-export interface DomainMapControl {
+/** Controls a map of HAProxy, both the file that HAProxy starts with and its copy in memory. */
+export interface RuntimeMap {
   /** Writes only the file, for the next start or reload. */
-  write(entries: DomainMapEntries): Promise<void>;
+  write(entries: MapEntries): Promise<void>;
   /** Updates the file and the live map. Affects no connection. */
-  put(entries: DomainMapEntries, signal: AbortSignal): Promise<void>;
+  put(entries: MapEntries, signal: AbortSignal): Promise<void>;
   /**
-   * Like `put`, but only for the entries whose backends exist in the running configuration. The
-   * others need a reload.
+   * Like `put` for the domain map, but only for the hosts whose backends exist in the running
+   * configuration. The others need a reload.
    */
-  putReachable(entries: DomainMapEntries, signal: AbortSignal): Promise<void>;
+  putReachable(entries: MapEntries, signal: AbortSignal): Promise<void>;
 }
 
 /** Keeps each line well below HAProxy's buffer size of 16 KiB. */
 const COMMANDS_PER_LINE = 50;
 
-export function createDomainMap(path: string, runtime: HaproxyCommand): DomainMapControl {
-  const write = async (entries: DomainMapEntries): Promise<void> => {
+export function createRuntimeMap(path: string, runtime: HaproxyCommand): RuntimeMap {
+  const write = async (entries: MapEntries): Promise<void> => {
     let text = '';
     for (const [key, value] of entries) text += `${key} ${value}\n`;
     await writeIfChanged(path, text);
   };
-  const show = async (signal: AbortSignal) => parseDomainMap(await runtime(`show map ${path}`, signal));
-  const change = async (
-    live: DomainMapEntries,
-    entries: DomainMapEntries,
-    signal: AbortSignal,
-  ): Promise<void> => {
+  const show = async (signal: AbortSignal) => parseShownMap(await runtime(`show map ${path}`, signal));
+  const change = async (live: MapEntries, entries: MapEntries, signal: AbortSignal): Promise<void> => {
     const sendCommands = async () => {
-      for (const line of lines(domainMapCommands(path, live, entries))) {
+      for (const line of lines(mapCommands(path, live, entries))) {
         const response = await runtime(line, signal);
         if (response !== '')
           throw new CoveyError(
@@ -67,8 +63,8 @@ export function createDomainMap(path: string, runtime: HaproxyCommand): DomainMa
  * missing, so such an entry keeps its live value, or is omitted if it is new.
  */
 function reachable(
-  desired: DomainMapEntries,
-  live: DomainMapEntries,
+  desired: MapEntries,
+  live: MapEntries,
   backends: ReadonlySet<string>,
 ): Map<string, string> {
   const entries = new Map<string, string>();
@@ -85,7 +81,7 @@ function reachable(
  * Returns the runtime commands that turn the live map into the desired one. A changed entry uses
  * `set map`, so that it is never missing.
  */
-export function domainMapCommands(path: string, live: DomainMapEntries, desired: DomainMapEntries): string[] {
+export function mapCommands(path: string, live: MapEntries, desired: MapEntries): string[] {
   const commands: string[] = [];
   for (const [key, value] of desired) {
     if (!live.has(key)) commands.push(`add map ${path} ${key} ${value}`);
@@ -96,7 +92,7 @@ export function domainMapCommands(path: string, live: DomainMapEntries, desired:
 }
 
 /** Parses the output of `show map`, which has one `<pointer> <key> <value>` per line. */
-export function parseDomainMap(response: string): Map<string, string> {
+export function parseShownMap(response: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const [, key = '', value = ''] of response.matchAll(/^ *\S+ +(\S+) +(\S+)/gm)) entries.set(key, value);
   return entries;
