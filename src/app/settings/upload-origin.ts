@@ -23,7 +23,7 @@ export const uploadOriginSchema = z.looseObject({
   /** A digest of the names and the contents of the uploaded files, without data. */
   files: text,
   /** A digest of the names of those that are executable. Releases of 0.5.0 do not have it. */
-  executables: text.optional(),
+  executables: z.string().max(MAX_TEXT_CHARS).optional(),
 });
 export type UploadOrigin = z.output<typeof uploadOriginSchema>;
 
