@@ -10,7 +10,7 @@ import { createOperator } from './operator.ts';
 import { median } from './statistics.ts';
 
 const APP = 'benchlogs';
-const ROUNDS = 5;
+const ROUNDS = 15;
 
 /** Prints a million lines of about 200 bytes, pausing for the given seconds after every thousand, at the end and at the start. */
 const WRITER = `srand 1; $| = 1; sleep $ARGV[2];
@@ -20,6 +20,10 @@ for $batch (1 .. 1000) {
   select undef, undef, undef, $ARGV[0];
 }
 print "finished\\n"; sleep $ARGV[1];`;
+
+/** Puts the time before each line, like `docker logs --timestamps`. */
+const ADD_TIMES = `use Time::HiRes 'time'; use POSIX 'strftime';
+$now = time; printf "%s.%09dZ ", strftime("%FT%T", gmtime $now), ($now - int $now) * 1e9`;
 
 const COMPOSE = `services:
   web: { image: "${images.trixie}", init: true, command: perl /writer.pl 0.08 3600 10, volumes: ["./writer.pl:/writer.pl:ro"] }
@@ -38,20 +42,15 @@ const operator = await createOperator();
 try {
   await operator.write(APP, { 'compose.yaml': COMPOSE, 'writer.pl': WRITER });
   await operator.covey('up', APP, '--no-replica', '--yes');
-  const file = join(operator.home, 'log.zst');
-  await run([
-    'sh',
-    '-ec',
-    'perl "$1" 0 0 0 | zstd -q -o "$2"',
-    'sh',
-    join(operator.home, APP, 'writer.pl'),
-    file,
-  ]);
+  const [file, timedFile] = [join(operator.home, 'log.zst'), join(operator.home, 'timed.zst')];
+  const write = 'perl "$1" 0 0 0 | zstd -q -o "$2"; zstd -dc "$2" | perl -pe "$4" | zstd -q -o "$3"';
+  await run(['sh', '-ec', write, 'sh', join(operator.home, APP, 'writer.pl'), file, timedFile, ADD_TIMES]);
   const lastLine = () => operator.covey('logs', APP, '--tail', '1');
   const isFinished = async () => (await lastLine()).includes('finished') || undefined;
   await until(isFinished, { timeout: 300_000, every: 3_000, describe: () => 'The app has not finished' });
   const ways = {
-    zstdgrep: () => run(['zstdgrep', '-i', '-E', 'deadlock', file]),
+    'zstdgrep, lines without times': () => run(['zstdgrep', '-i', '-E', 'deadlock', file]),
+    'zstdgrep, lines with times': () => run(['zstdgrep', '-i', '-E', 'deadlock', timedFile]),
     'covey logs --grep': () => operator.covey('logs', APP, '--since', '1d', '--grep', 'deadlock'),
     'covey logs --tail 1': lastLine,
   };

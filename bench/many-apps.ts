@@ -1,21 +1,25 @@
 // Measures how long the apps of a master that loses power need to serve again, against starting them with Compose.
 // Runs in the lab and has the same requirements.
-// Usage: `npm run bench:many-apps -- [--apps 20]`
+// Usage: `npm run bench:many-apps -- [--apps 20] [--own-cores]`
 // docs/design/benchmarks.md explains the figures that it prints.
+
 import { readFile, writeFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { mustExec } from '../lab/containers.ts';
 import { requestSite, type SiteRequest } from '../lab/http-client.ts';
 import * as lab from '../lab/lab.ts';
-import { step, until } from '../lab/run.ts';
+import { run, step, until } from '../lab/run.ts';
 import { images, names, root } from '../lab/settings.ts';
 import { probes, waitFor } from '../lab/stack.ts';
 import { DEFAULT_LEASE_TERM_MS } from '../src/lease/timing.ts';
 import { createOperator } from './operator.ts';
 
-const { values } = parseArgs({ options: { apps: { type: 'string', default: '20' } } });
+const { values } = parseArgs({
+  options: { apps: { type: 'string', default: '20' }, 'own-cores': { type: 'boolean' } },
+});
 const COUNT = z.coerce.number().int().min(1).max(60).parse(values.apps);
 const APPS = Array.from({ length: COUNT }, (_, index) => `many${index + 1}`);
 const FIRST_PLAIN_PORT = 18_000;
@@ -82,11 +86,23 @@ async function timeCompose(): Promise<number[]> {
   }
   try {
     const plain = APPS.map((host, index) => ({ via, host, port: FIRST_PLAIN_PORT + index }));
-    return await timeUntilServed(plain, () => inEach('up --detach'));
+    return await onOwnCores(() => timeUntilServed(plain, () => inEach('up --detach')));
   } finally {
     await inEach('down --volumes --timeout 0');
     await onSurvivor('rm -r "$1"', '', PLAIN_DIRECTORY);
   }
+}
+
+/**
+ * In the lab, both surviving nodes together have the cores that Compose's node has alone. With
+ * `--own-cores`, each has half of them during both measurements, like separate servers.
+ */
+async function onOwnCores<T>(measure: () => Promise<T>): Promise<T> {
+  if (!values['own-cores']) return await measure();
+  const limitCores = (cores: number) =>
+    run(['docker', 'update', '--cpus', `${cores}`, names.machine('node2'), names.machine('node3')]);
+  await limitCores(availableParallelism() / 2);
+  return await measure().finally(() => limitCores(availableParallelism()));
 }
 
 async function deployApps(): Promise<void> {
@@ -102,7 +118,9 @@ async function deployApps(): Promise<void> {
 try {
   const plain = (await timeCompose()).at(-1) ?? 0;
   await step(print, `${COUNT} apps: created`, deployApps);
-  const times = await timeUntilServed(sites, () => lab.kill('node1')).finally(() => lab.start('node1'));
+  const times = await onOwnCores(() => timeUntilServed(sites, () => lab.kill('node1'))).finally(() =>
+    lab.start('node1'),
+  );
   const target = 2 * plain + DEFAULT_LEASE_TERM_MS / 1_000;
   print(`\nCompose starts ${COUNT} apps in ${plain.toFixed(1)} s, so the target is ${target.toFixed(0)} s.`);
   print(`After the power cut, they served after these seconds: ${times.map(Math.round).join(', ')}`);

@@ -1,9 +1,12 @@
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
+import { createBriefCache } from '../lib/brief-cache.ts';
 import { abortError, CoveyError } from '../lib/errors.ts';
+import { memoizeByObject } from '../lib/memoize.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { toleratesStalls } from '../lib/stalls.ts';
 import { startTimeout } from '../lib/timeout.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 import type { AddressPool } from './address-pools.ts';
 
 export type DockerRequest<T> = (abortSignal: AbortSignal) => Promise<T>;
@@ -107,6 +110,28 @@ interface Info {
 /** Calls `docker info`. The library's types lack the signal and some of the fields. */
 export const fetchDockerInfo = (docker: Docker, abortSignal: AbortSignal): Promise<Info> =>
   (docker as unknown as { info(options: object): Promise<Info> }).info({ abortSignal });
+
+const SETTINGS_LIFETIME_MS = 10_000;
+
+const recentInfoOf = memoizeByObject((_: Docker) =>
+  createBriefCache<Promise<Info> | undefined>(1, SETTINGS_LIFETIME_MS),
+);
+
+/**
+ * Like `fetchDockerInfo`, for the settings that only a reload of Docker changes. The result may be a
+ * few seconds old, because Docker starts several programs for each call.
+ */
+export function fetchDockerSettings(docker: Docker, abortSignal: AbortSignal): Promise<Omit<Info, 'Swarm'>> {
+  const cache = recentInfoOf(docker);
+  let info = cache.get('');
+  if (info === undefined) {
+    // Other callers share the request, so this caller's signal must not abort it.
+    info = fetchDockerInfo(docker, AbortSignal.timeout(SLOW_REQUEST_LIMIT_MS));
+    cache.set('', info);
+    info.catch(() => cache.set('', undefined)); // Each caller gets the error below.
+  }
+  return unlessAborted(info, abortSignal);
+}
 
 /** Sends a request that the library's own methods cannot express. */
 export const dialDocker = <T>(docker: Docker, request: Parameters<Docker['modem']['dial']>[0]): Promise<T> =>

@@ -8,7 +8,7 @@ import {
   callDocker,
   type DockerCallOptions,
   type DockerRequest,
-  fetchDockerInfo,
+  fetchDockerSettings,
   ignoreDockerStatus,
   type RunDockerRequest,
 } from './docker-call.ts';
@@ -262,12 +262,12 @@ export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket
 
     loggingDriver: (options) =>
       call('report its logging driver', options, async (abortSignal) => {
-        return (await fetchDockerInfo(docker, abortSignal)).LoggingDriver;
+        return (await fetchDockerSettings(docker, abortSignal)).LoggingDriver;
       }),
 
     runtimes: (options) =>
       call('report its runtimes', options, async (abortSignal) =>
-        Object.keys((await fetchDockerInfo(docker, abortSignal)).Runtimes ?? {}),
+        Object.keys((await fetchDockerSettings(docker, abortSignal)).Runtimes ?? {}),
       ),
 
     ...createImageApi(docker, call),

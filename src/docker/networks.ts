@@ -5,6 +5,7 @@ import { MINUTE_MS } from '../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { readIfExists } from '../lib/files.ts';
 import { retry } from '../lib/retry.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 import {
   APP_SUBNET_PREFIX,
   countFreeSubnets,
@@ -17,6 +18,7 @@ import { NETWORK_DEFINITION_LABEL, type PlainNetwork } from './compose/plain-net
 import {
   type DockerCallOptions,
   fetchDockerInfo,
+  fetchDockerSettings,
   ignoreDockerStatus,
   type RunDockerRequest,
 } from './docker-call.ts';
@@ -252,6 +254,21 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
     return result;
   }
 
+  /** The probes that wait for their turn, by their networks. */
+  const waitingProbes = new Map<string, Promise<string | undefined>>();
+
+  /** Calls for equal networks share a probe that starts after all of them, as when many apps fail over. */
+  const sharedProbe: NetworkApi['networkProblem'] = (specs, { signal, ...options } = {}) => {
+    const key = JSON.stringify(specs.map(({ subnets, ipv6 }) => [subnets, ipv6]));
+    const result = waitingProbes.getOrInsertComputed(key, () =>
+      withoutOtherProbes(() => {
+        waitingProbes.delete(key);
+        return probe(specs, options);
+      }),
+    );
+    return signal ? unlessAborted(result, signal) : result;
+  };
+
   /** Lets Docker select a subnet of its pools, and returns it with its first part. */
   async function takePoolSubnet(name: string, mayBeProbed: boolean, options: DockerCallOptions) {
     const hasSubnet = probed.subnets.length > 0 && performance.now() - probed.at < PROBED_SUBNET_LIFETIME_MS;
@@ -310,11 +327,11 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
 
     bridgeNetworks: async (options) => (await list({ driver: ['bridge'] }, options)).map(({ Name }) => Name),
 
-    networkProblem: (specs, options) => withoutOtherProbes(() => probe(specs, options)),
+    networkProblem: sharedProbe,
 
     async freeSubnets(options) {
       const { DefaultAddressPools: pools } = await call('report its address pools', options, (abortSignal) =>
-        fetchDockerInfo(docker, abortSignal),
+        fetchDockerSettings(docker, abortSignal),
       );
       const used = (await list({}, options)).filter(({ Name }) => !isProbeNetwork(Name));
       return countFreeSubnets(pools, subnetsOf(used), options?.hasFixedRange ? APP_SUBNET_PREFIX : 0);
@@ -362,7 +379,7 @@ export function createNetworkApi(docker: Docker, call: RunDockerRequest): Networ
         const existing = await list({}, options);
         if (existing.some(({ Name }) => Name === name)) return;
         const { ServerVersion } = await call('report its version', options, (abortSignal) =>
-          fetchDockerInfo(docker, abortSignal),
+          fetchDockerSettings(docker, abortSignal),
         );
         const Config = [offlineIpamConfig(offline.subnet, subnetsOf(existing), ServerVersion)];
         await createBridge({ ...network, Internal: true, IPAM: { Driver: 'default', Config } }, options);

@@ -6,7 +6,7 @@ import { joinSentences } from '../../lib/output-block.ts';
 import {
   type DockerCallOptions,
   dialDocker,
-  fetchDockerInfo,
+  fetchDockerSettings,
   type RunDockerRequest,
 } from '../docker-call.ts';
 import {
@@ -229,14 +229,14 @@ export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi
 
     storage: (options) =>
       call('report its storage configuration', options, async (abortSignal) => {
-        const { DockerRootDir, Driver, DriverStatus } = await fetchDockerInfo(docker, abortSignal);
+        const { DockerRootDir, Driver, DriverStatus } = await fetchDockerSettings(docker, abortSignal);
         const isContainerd = DriverStatus.some(([, value]) => value.startsWith('io.containerd.snapshotter'));
         return { root: DockerRootDir, driver: Driver, isContainerd };
       }),
 
     registrySettings: (options) =>
       call('report its registry settings', options, async (abortSignal) => {
-        const config = (await fetchDockerInfo(docker, abortSignal)).RegistryConfig;
+        const config = (await fetchDockerSettings(docker, abortSignal)).RegistryConfig;
         const registries = Object.entries(config?.IndexConfigs ?? {});
         return {
           mirrors: config?.Mirrors ?? [],

@@ -25,7 +25,7 @@ const REQUEST_SOURCE: LogSource = { service: '', container: '' };
 export interface LogCollector {
   /** Archives the logs that are due, and the rest of those whose container is gone. Returns the added bytes. */
   collect(): Promise<number>;
-  /** Opens the logs of new containers, which a deploy may remove before the next `collect`. */
+  /** Opens the logs of new containers, which a deploy may remove before the next `collect`, and archives those of removed ones. */
   followNew(): Promise<void>;
   /** Archives everything that an app's containers have written. Returns those without a readable log file. */
   flushOutput(app: string): Promise<Container[]>;
@@ -108,13 +108,17 @@ export async function openLogCollector(deps: CollectorDeps): Promise<LogCollecto
     await log.follower[Symbol.asyncDispose]();
   }
 
-  async function collect(): Promise<void> {
+  function followAll(): void {
     for (const caddy of caddyContainers())
       follow(caddy, { source: REQUEST_SOURCE, groupByApp: createRequestGrouper() });
     for (const [container, app] of appContainers()) {
       const source = { service: container.service, container: container.name };
       follow(container, { source, groupByApp: (entries) => new Map([[app, [...entries]]]) });
     }
+  }
+
+  async function collect(): Promise<void> {
+    followAll();
     const existing = new Set(deps.containers().map(({ id }) => id));
     for (const [key, log] of logs) await collectLog(key, log, !existing.has(key));
     const needed = Object.entries(cursors.value()).filter(([key]) => existing.has(key));
@@ -147,7 +151,13 @@ export async function openLogCollector(deps: CollectorDeps): Promise<LogCollecto
       addedBytes = 0;
       return bytes;
     },
-    followNew: () => exclusively(collect),
+    followNew: () =>
+      exclusively(async () => {
+        followAll();
+        const existing = new Set(deps.containers().map(({ id }) => id));
+        for (const [key, log] of logs)
+          await (existing.has(key) ? log.follower.open() : collectLog(key, log, true));
+      }),
     flushOutput: (name) => exclusively(() => flushAll(() => containersOf(name))),
     flushRequests: () => exclusively(() => flushAll(caddyContainers)),
     close: () =>

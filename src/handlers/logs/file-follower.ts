@@ -21,6 +21,8 @@ interface LogChunk {
 }
 
 export interface FileFollower extends AsyncDisposable {
+  /** Opens the log if it exists and is not open yet. */
+  open(): Promise<void>;
   /** Returns the bytes that are not read yet, Infinity after a rotation, or undefined if there is no such log. */
   pendingBytes(): Promise<number | undefined>;
   /** Yields what the log had at the call. A chunk is yielded again later if the consumer throws. */
@@ -64,9 +66,14 @@ export function followLogFile(path: string, start?: LogCursor): FileFollower {
     held = { id: idOf(await handle.stat()), handle };
   }
 
+  async function holdAny(): Promise<void> {
+    if (held === undefined) await holdCurrent();
+  }
+
   return {
+    open: holdAny,
     async pendingBytes() {
-      if (held === undefined) await holdCurrent();
+      await holdAny();
       const stats = await ifExists(stat(path));
       if (stats === undefined) return held && Number.POSITIVE_INFINITY;
       if (idOf(stats) !== (cursor?.file ?? held?.id)) return Number.POSITIVE_INFINITY;

@@ -45,6 +45,16 @@ it('probes all networks together and removes them, even if one cannot be created
   expect(full.did).toEqual(['make 1', 'remove 1']);
 });
 
+it('shares a probe between waiting calls for equal networks, even if one of them is aborted', async () => {
+  const { did, networkProblem } = docker(3);
+  const aborted = networkProblem([{}], { signal: AbortSignal.abort(new CoveyError('cancelled', 'stop')) });
+  const others = Promise.all([networkProblem([{}]), networkProblem([{}]), networkProblem([{ ipv6: true }])]);
+  await expect(aborted).rejects.toThrow('stop');
+  expect(await others).toEqual([undefined, undefined, undefined]);
+  expect(did).toEqual(['make 1', 'remove 1', 'make 2', 'remove 2']);
+  expect([await networkProblem([{}]), await networkProblem([{}])]).toEqual([undefined, 'no pool is left']);
+});
+
 it('removes the probe networks of a crashed peer, but not those of a running probe', async () => {
   const { did, networkProblem } = docker(9, { old: 3_600, young: 1 });
   await networkProblem([{}]);

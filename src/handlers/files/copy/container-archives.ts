@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import Docker from 'dockerode';
-import { callDocker, type DockerRequest, fetchDockerInfo } from '../../../docker/docker-call.ts';
+import { callDocker, type DockerRequest, fetchDockerSettings } from '../../../docker/docker-call.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { type ByteString, quotePath, type TreeItem } from '../../../lib/file-copy/entries.ts';
 import { ifExists } from '../../../lib/files.ts';
@@ -60,7 +60,7 @@ export function createContainerArchives(socket: string): ContainerArchives {
     async freeBytes(signal) {
       const limits = { socket, signal, timeoutMs: INSPECT_TIMEOUT_MS };
       const { DockerRootDir } = await callDocker('report its data directory', limits, (abortSignal) =>
-        fetchDockerInfo(docker, abortSignal),
+        fetchDockerSettings(docker, abortSignal),
       );
       const disk = await ifExists(statfs(DockerRootDir));
       return disk && disk.bavail * disk.bsize;
