@@ -1,6 +1,7 @@
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { z } from 'zod';
 import { mustExec } from '../lab/containers.ts';
 import { STATE_DIR } from '../lab/identity.ts';
 import * as lab from '../lab/lab.ts';
@@ -29,6 +30,8 @@ export async function operatorEnvironment(home: string): Promise<Record<string, 
 }
 
 const PARALLEL_DESTROYS = 4;
+
+const appListSchema = z.object({ apps: z.array(z.object({ name: z.string() })) });
 
 export interface Operator {
   home: string;
@@ -65,9 +68,17 @@ export async function createOperator(): Promise<Operator> {
       for (const [name, text] of Object.entries(files)) await writeFile(join(home, project, name), text);
     },
     async remove() {
+      // After a failed deploy, an error about a missing app would hide the real one.
+      const { apps } = appListSchema.parse(JSON.parse(await covey('app', 'list', '--json')));
       await limited(
         PARALLEL_DESTROYS,
-        [...projects].map((app) => () => destroy(app)),
+        apps
+          .filter(({ name }) => projects.has(name))
+          .map(
+            ({ name }) =>
+              () =>
+                destroy(name),
+          ),
       );
       await rm(home, { recursive: true, force: true });
     },

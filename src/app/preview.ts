@@ -20,6 +20,8 @@ export const previewSchema = z.looseObject({
   offline: z.boolean().optional(),
   /** For a kept rehearsal: its ID. The preview has the original's secrets, and its release never changes. */
   rehearsal: z.string().optional(),
+  /** For an opened moment, which is a kind of kept rehearsal: the time of its data, in Unix milliseconds. */
+  moment: z.number().optional(),
   /** For the copy of a link's target: the preview for which it was created. */
   serves: z.string().optional(),
 });
@@ -39,6 +41,16 @@ interface RecordFields {
 
 /** The branch of a kept rehearsal ends with this name. No other preview may take its place and secrets. */
 export const KEPT_REHEARSAL_BRANCH = 'covey-rehearsal';
+
+/** On a volume of a kept rehearsal: the name that the compose file gives the original's volume. */
+export const ORIGINAL_VOLUME_LABEL = 'covey.original-name';
+
+/** Returns the host prefix of an opened moment, with which its branch ends too. */
+export const momentLabelOf = (at: number): string =>
+  `at-${new Date(at).toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')}`;
+
+const isKeptBranch = (branch: string): boolean =>
+  branch.endsWith(KEPT_REHEARSAL_BRANCH) || /(^|-)at-\d{8}-\d{6}$/.test(branch);
 
 /** A valid host prefix: letters, digits and hyphens. */
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
@@ -112,6 +124,10 @@ export function describePreview(
   };
 }
 
+/** Returns what the messages about a preview with the original's secrets call it. */
+export const keptCopyTitleOf = ({ moment }: PreviewSettings): string =>
+  moment === undefined ? 'a kept rehearsal' : 'an opened moment';
+
 /** Maps the host of each domain to the host of the preview with this label. */
 export function prefixedHosts(domains: readonly string[], label: string): PreviewSettings['hosts'] {
   const hosts = domains.map((domain) => domain.replace(/:\d+$/, ''));
@@ -146,9 +162,9 @@ function assertSuitableCode(
 ): void {
   const refuse = (reason: string, hint: string) =>
     new CoveyError('refused', `Cannot preview a ${code} of ${source.name}: ${reason}.`, { hint });
-  if (target.branch.endsWith(KEPT_REHEARSAL_BRANCH) !== (code === 'rehearsal'))
+  if (isKeptBranch(target.branch) !== (code === 'rehearsal'))
     throw refuse(
-      `a kept rehearsal, and nothing else, has a branch that ends with ${KEPT_REHEARSAL_BRANCH}`,
+      `a kept rehearsal or an opened moment, and nothing else, has a branch that ends with ${KEPT_REHEARSAL_BRANCH} or at-DATE-TIME`,
       'Use another branch or `--name`. To replace a kept rehearsal, use `--rehearse --keep` again.',
     );
   if (code === 'branch' && source.record.settings?.source?.kind === 'upload')

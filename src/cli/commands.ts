@@ -54,6 +54,7 @@ const groups: Readonly<Record<string, Entries>> = {
         source: async () => (await import('./up/source-command.ts')).sourceCommand(),
         follow: async () => (await import('./apps/follow.ts')).followCommand(),
         preview: async () => (await import('./apps/preview.ts')).preview(),
+        open: async () => (await import('./apps/open.ts')).openCommand(),
         outdated: async () => (await import('./status/outdated.ts')).outdatedCommand(),
         update: async () => (await import('./apps/update.ts')).updateCommand(),
         maintenance: async () => (await import('./apps/maintenance.ts')).maintenanceCommand(),

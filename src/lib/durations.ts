@@ -101,3 +101,12 @@ export function formatAge(milliseconds: number): string {
   if (milliseconds >= -MAX_CLOCK_SKEW_MS) return `${formatDuration(milliseconds)} old`;
   return `of unknown age, because a wrong clock dated it ${formatDuration(-milliseconds)} in the future`;
 }
+
+/** Parses how long something stays. Errors: `invalid`, also for `off`. */
+export function parseLifetime(text: string): number {
+  const ms = parseInterval(text);
+  if (ms > 0) return ms;
+  throw new CoveyError('invalid', `${JSON.stringify(text)} is not a lifetime.`, {
+    hint: 'Use a time such as 12h or 7d.',
+  });
+}

@@ -79,6 +79,8 @@ export const WARNING_REASONS = {
     'safety-snapshot',
     'address-not-restored',
     'node-not-checked',
+    'backups-not-checked',
+    'release-unknown',
   ],
   replica: ['slave-down', 'slave-removed', 'replica-outdated', 'replica-not-compared', 'no-replica-node'],
   failover: [

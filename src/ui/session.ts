@@ -115,7 +115,7 @@ const methods = clusterMethods as unknown as Methods;
 const OPERATIONS = [
   ...['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Rollback', 'Migrate', 'Backup'],
   ...['Stop', 'Start', 'Restart', 'Up', 'Protect', 'SetFailover', 'ChangeSource', 'Rename'],
-  ...['RestoreInto', 'ProveBackup', 'TestFailover', 'Block'],
+  ...['RestoreInto', 'OpenMoment', 'ProveBackup', 'TestFailover', 'Block'],
 ];
 const CALLS = [
   ...['WhoAmI', 'Apps', 'Nodes', 'Loads', 'Traffic', 'Status', 'Watch', 'History'],

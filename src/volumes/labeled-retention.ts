@@ -5,6 +5,7 @@ import {
   RETURNED_LABEL,
   type SnapshotName,
 } from './snapshot-name.ts';
+import { titleOf } from './titled-snapshots.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
@@ -17,6 +18,7 @@ const RECENT_COPY_COUNT = 5;
  * Returns the labeled snapshots of one volume that have expired. Parts, `before-copy` and `before-deploy`
  * snapshots expire after two weeks. Until then, the five newest with each label are retained, and the
  * first of each UTC day, so that a long series of copies or attempts can still be undone.
+ * A snapshot with a lifetime expires at its end.
  * @param now in unix milliseconds
  */
 export function selectExpiredLabeledSnapshots(snapshots: readonly SnapshotName[], now: number): string[] {
@@ -35,6 +37,7 @@ export function selectExpiredLabeledSnapshots(snapshots: readonly SnapshotName[]
   };
   return [
     ...snapshots.filter((each) => each.kind === 'part' && isOld(each)),
+    ...snapshots.filter((each) => (titleOf(each)?.until || Number.POSITIVE_INFINITY) <= now),
     ...[BEFORE_COPY_LABEL, BEFORE_DEPLOY_LABEL, RETURNED_LABEL].flatMap(expiredWith),
   ].map(({ name }) => name);
 }

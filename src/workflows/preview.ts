@@ -7,7 +7,7 @@ import type { Trial__Output as PreviewRequest } from '../generated/covey/v1/Tria
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { DEPLOY_REQUEST_DEFAULTS } from './deploy-request.ts';
 
-const PREVIEW_REQUEST_DEFAULTS = { access: '', password: '', upload: '', paths: [] };
+const PREVIEW_REQUEST_DEFAULTS = { access: '', password: '', upload: '', paths: [], moment: 0 };
 
 /** The RPCs that create a preview. Their errors are passed on. */
 export interface PreviewCalls {

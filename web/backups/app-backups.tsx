@@ -1,4 +1,4 @@
-import { Archive, CopyPlus, FolderOpen, RefreshCw, ShieldCheck } from 'lucide';
+import { Archive, CopyPlus, FolderOpen, History, RefreshCw, ShieldCheck } from 'lucide';
 import { useState } from 'preact/hooks';
 import type { Backup__Output as Backup } from '../../src/generated/covey/v1/Backup.ts';
 import type { BackupProof__Output as BackupProof } from '../../src/generated/covey/v1/BackupProof.ts';
@@ -128,7 +128,7 @@ const COLUMNS: readonly Column<Backup>[] = [
 
 function BackupTable({ backups, linkOf }: Pick<Props, 'linkOf'> & { backups: readonly Backup[] }) {
   const { canAct } = useUi();
-  const { dialog, restore, restoreCopy } = useBackupRestore();
+  const { dialog, open, restore, restoreCopy } = useBackupRestore();
   const actionsOf = (backup: Backup) => (
     <div class="row">
       <Button
@@ -147,6 +147,7 @@ function BackupTable({ backups, linkOf }: Pick<Props, 'linkOf'> & { backups: rea
             icon: FolderOpen,
             onSelect: () => location.assign(linkOf(new Date(backup.at).toISOString(), volume)),
           })),
+          { title: t('Open a copy'), icon: History, onSelect: () => open(backup) },
           { title: t('Restore into a new app'), icon: CopyPlus, onSelect: () => restoreCopy(backup) },
         ]}
       />

@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Backup__Output as Backup } from '../../src/generated/covey/v1/Backup.ts';
 import { useUi } from '../context.ts';
+import { OpenMomentDialog } from '../data/open-moment.tsx';
 import { isNodeReachable } from '../facts.ts';
 import { appTitleOf, formatDateTime } from '../format.ts';
 import { t } from '../i18n.ts';
@@ -26,6 +27,7 @@ export function useBackupRestore() {
       if (app) openAction({ kind: 'backup', app, at: backup.at });
       else setDialog(<RecreateDialog backup={backup} onClose={onClose} />);
     },
+    open: ({ app, at }: Backup) => setDialog(<OpenMomentDialog app={app} at={at} onClose={onClose} />),
     restoreCopy: (backup: Backup) => setDialog(<CopyDialog backup={backup} onClose={onClose} />),
   };
 }

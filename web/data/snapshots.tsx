@@ -4,6 +4,7 @@ import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../../src/generated/covey/v1/SnapshotsReply.ts';
 import { appLinkOf } from '../../src/lib/ui-links.ts';
 import { useUi } from '../context.ts';
+import { formatRelativeTime } from '../format.ts';
 import { t } from '../i18n.ts';
 import type { Fetched } from '../state.ts';
 import { Alert } from '../ui/alert.tsx';
@@ -14,8 +15,14 @@ import { Empty, Loaded } from '../ui/states.tsx';
 import { type Column, Table } from '../ui/table.tsx';
 import { RelativeTime } from '../ui/time.tsx';
 import { DeleteSnapshotsButton, DeleteSnapshotsDialog } from './delete-snapshots.tsx';
+import { OpenMomentDialog } from './open-moment.tsx';
 import { formatSnapshotTime, groupSnapshots, type SnapshotSet } from './snapshot-sets.ts';
 import { shortVolumeName } from './volume-name.ts';
+
+function manualTitleOf({ title, until }: SnapshotSet['snapshots'][0]): string {
+  const name = title || t('Manual snapshot');
+  return until ? `${name}, ${t('expires {}', formatRelativeTime(until))}` : name;
+}
 
 const COLUMNS: readonly Column<SnapshotSet>[] = [
   {
@@ -24,8 +31,11 @@ const COLUMNS: readonly Column<SnapshotSet>[] = [
     cell: ({ at, mark, snapshots }) => (
       <>
         {formatSnapshotTime(at)}
-        {mark && <small>{t('Safety snapshot: {}', mark)}</small>}
-        {snapshots[0].manual && <small>{t('Manual snapshot')}</small>}
+        {snapshots[0].manual ? (
+          <small>{manualTitleOf(snapshots[0])}</small>
+        ) : (
+          mark && <small>{t('Safety snapshot: {}', mark)}</small>
+        )}
       </>
     ),
   },
@@ -46,6 +56,7 @@ const COLUMNS: readonly Column<SnapshotSet>[] = [
 export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<SnapshotsReply> }) {
   const { canAct, openAction } = useUi();
   const [toDelete, setToDelete] = useState<SnapshotSet>();
+  const [toOpen, setToOpen] = useState<SnapshotSet>();
   return (
     <Section
       title={t('Snapshots')}
@@ -77,13 +88,28 @@ export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<Snap
               canAct && {
                 title: t('Actions'),
                 kind: 'actions',
-                width: '9rem',
-                cell: (set) => <SnapshotActions app={app} set={set} onDelete={() => setToDelete(set)} />,
+                width: '13rem',
+                cell: (set) => (
+                  <SnapshotActions
+                    app={app}
+                    set={set}
+                    onOpen={() => setToOpen(set)}
+                    onDelete={() => setToDelete(set)}
+                  />
+                ),
               },
             ]}
           />
         )}
       </Loaded>
+      {toOpen && (
+        <OpenMomentDialog
+          app={app.name}
+          at={toOpen.at}
+          snapshots={toOpen.snapshots.map(({ name }) => name)}
+          onClose={() => setToOpen(undefined)}
+        />
+      )}
       {toDelete && (
         <DeleteSnapshotsDialog
           selection={{ snapshots: toDelete.snapshots.map(({ name }) => name) }}
@@ -97,10 +123,12 @@ export function SnapshotList({ app, fetched }: { app: App; fetched: Fetched<Snap
 function SnapshotActions({
   app,
   set: { at, snapshots, isRestorable },
+  onOpen,
   onDelete,
 }: {
   app: App;
   set: SnapshotSet;
+  onOpen: () => void;
   onDelete: () => void;
 }) {
   const { openAction } = useUi();
@@ -122,6 +150,11 @@ function SnapshotActions({
   }));
   return (
     <div class="row">
+      {!app.trial && (
+        <Button isSmall label={t('Open a copy of {}', formatSnapshotTime(at))} onClick={onOpen}>
+          {t('Open')}
+        </Button>
+      )}
       <Button
         isSmall
         label={t('Restore the snapshot of {}', formatSnapshotTime(at))}

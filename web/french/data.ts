@@ -123,6 +123,15 @@ export const FRENCH_DATA: Readonly<Record<string, string>> = {
   'The download is incomplete: received {} of {}.': 'Le téléchargement est incomplet : {} reçus sur {}.',
   'Try again. The node may be shutting down, or the file may have been truncated.':
     'Réessayez. Le nœud est peut-être en cours d’arrêt, ou le fichier a été tronqué.',
+  Open: 'Ouvrir',
+  'Open a copy': 'Ouvrir une copie',
+  'Open a copy of {}': 'Ouvrir une copie du {}',
+  'Starts a private copy of the app as it was at {}, without an outbound network. The app is not affected.':
+    'Démarre une copie privée de l’application telle qu’elle était le {}, sans réseau sortant. L’application n’est pas affectée.',
+  'Remove the copy after': 'Supprimer la copie après',
+  'Two hours': 'Deux heures',
+  'One day': 'Un jour',
+  'One week': 'Une semaine',
   'Manual snapshot': 'Instantané manuel',
   'Safety snapshot: {}': 'Instantané de sécurité : {}',
   Snapshots: 'Instantanés',

@@ -7,6 +7,7 @@ import type { Tone } from '../ui/tone.ts';
 const METHOD_TERMS: Record<string, string> = {
   Up: 'deploy',
   ChangeSource: 'deploy',
+  OpenMoment: 'deploy',
   RestoreInto: 'restore',
   ProveBackup: 'prove',
   TestFailover: 'test-failover',

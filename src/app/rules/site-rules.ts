@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { CoveyError } from '../../lib/errors.ts';
 import { shellQuote } from '../../lib/shell-quote.ts';
 import { EVERY_SITE } from '../../render/protection.ts';
+import { keptCopyTitleOf } from '../preview.ts';
 import { isAddressOnly, isException, NO_PASSWORD, overlapsOf, type ProtectionRule } from '../protection.ts';
 import type { AppRecord, NamedRecord } from '../record.ts';
 import { hashSitePassword } from './passwords.ts';
@@ -196,7 +197,7 @@ export function assertRehearsalPrivate({ name: app, record }: NamedRecord): AppR
   if (isPrivate || !record.trial?.rehearsal) return record;
   throw new CoveyError(
     'refused',
-    `${app} is a kept rehearsal with real secrets, so it cannot become public.`,
+    `${app} is ${keptCopyTitleOf(record.trial)} with real secrets, so it cannot become public.`,
     {
       hint: `To admit people who have no covey user, run \`covey domain protect ${app}\`, which prints a password.`,
     },

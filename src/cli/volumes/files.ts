@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { Command } from 'commander';
+import { projectOf } from '../../app/identity.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
 import type { FilesRequest } from '../../generated/covey/v1/FilesRequest.ts';
 import { formatSize } from '../../lib/bytes.ts';
@@ -8,6 +9,7 @@ import { appOrDefault, OPTIONAL_APP_HELP } from '../names/optional-app.ts';
 import { type AppLookup, appsInBackups, resolveAppName } from '../names/resolve.ts';
 import { formatTable, formatUtcTime, print, printJson, sanitizeText } from '../output.ts';
 import { withPeer } from '../session.ts';
+import { expandSnapshotTitles } from './snapshot-titles.ts';
 
 const help = `
 Lists the entries of a directory, or writes a file to standard output. The
@@ -49,9 +51,14 @@ export function filesCommand(): Command {
         const lookup: AppLookup = { prefix: 'any', ...(options.fromBackup && { fallback: appsInBackups }) };
         await withPeer(command, async (session) => {
           const { connection, signal, json } = session;
+          const app = await resolveAppName(typed, session, lookup);
+          const named = await expandSnapshotTitles(session, app, options.snapshot ? [options.snapshot] : []);
+          const isOfVolume = (name: string) =>
+            [`${volume}@`, `${projectOf(app)}_${volume}@`].some((prefix) => name.startsWith(prefix));
           const request = {
             ...options,
-            app: await resolveAppName(typed, session, lookup),
+            app,
+            snapshot: named.find(isOfVolume) ?? named[0],
             volume,
             path: path.join('/'),
           };

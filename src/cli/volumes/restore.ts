@@ -11,6 +11,7 @@ import { APP_HELP, collectRepeatedOption, openOption, PLAN_HELP, WAIT_HELP, YES_
 import { terminalPrompt } from '../prompt.ts';
 import type { CliSession } from '../session.ts';
 import { askForRestoreTime } from './restore-time.ts';
+import { expandSnapshotTitles } from './snapshot-titles.ts';
 
 interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, ConfirmationOptions {
   all?: boolean;
@@ -97,7 +98,7 @@ function addRestoreOptions(command: Command): Command {
     )
     .option(
       '--snapshot <name>',
-      'restore this snapshot, as listed by `covey snapshot list` (repeatable, once per volume)',
+      'restore the snapshots with this name, or one as listed by `covey snapshot list` (repeatable)',
       collectRepeatedOption,
     )
     .option('--to <volume>', 'restore into this Docker volume, which no app may use; the app keeps running')
@@ -129,8 +130,9 @@ async function restore(app: string | undefined, options: Options, command: Comma
   // The name of a removed app must not select a deployed app of the same repository.
   const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
   const request = async (session: CliSession) => {
-    const typed = { ...options, app: app ?? '', volumes: volume ?? [], snapshots: snapshot };
-    const resolved = await withFullAppName(typed, session, sources);
+    const typed = { ...options, app: app ?? '', volumes: volume ?? [] };
+    const named = await withFullAppName(typed, session, sources);
+    const resolved = { ...named, snapshots: await expandSnapshotTitles(session, named.app, snapshot) };
     const isChosen = fromBackup || options.at || snapshot;
     const prompt = options.yes || options.plan || session.json ? undefined : terminalPrompt(session.signal);
     if (isChosen || !prompt) return resolved;
@@ -168,7 +170,7 @@ async function runRestoreInto(
       app: target,
       source,
       volumes: volume,
-      snapshots: snapshot,
+      snapshots: await expandSnapshotTitles(session, source, snapshot),
       at,
       fromBackup,
       master,

@@ -8,6 +8,7 @@ import { askForConfirmation, assertCanConfirm, type ConfirmationOptions } from '
 import { APP_HELP, collectRepeatedOption, WAIT_HELP, YES_HELP } from '../options.ts';
 import { countText, print, printJson } from '../output.ts';
 import { type CliSession, withPeer } from '../session.ts';
+import { expandSnapshotTitles } from './snapshot-titles.ts';
 import { snapshotsText } from './snapshots.ts';
 
 /** The call may wait for the app's lock, and then delete hundreds of snapshots. */
@@ -28,10 +29,12 @@ deleted.
 \`--all\` selects the snapshots that never expire: safety snapshots, and all
 snapshots of volumes that no app uses, such as those of a destroyed app.
 \`--history\` selects the others, which frees the space of deleted files. You can
-then no longer restore the data of those times.
+then no longer restore the data of those times. Neither selects an existing
+app's snapshots that have a name or a lifetime.
 
 Examples:
   covey snapshot remove shop_data@2026-03-01T09:42:50.589793@+undone
+  covey snapshot remove shop before-upgrade
   covey snapshot remove shop --all --plan
   covey snapshot remove --all --volume oldshop_data`;
 
@@ -72,8 +75,9 @@ async function deleteSnapshots(
 ): Promise<void> {
   const { connection, signal, json } = session;
   const app = await resolveAppName(selection.app, session, { prefix: 'none', fallback: appsInHistory });
+  const named = await expandSnapshotTitles(session, app, selection.snapshots);
   const call = async (fields: object, planOnly: boolean) => {
-    const request = { ...selection, app, all, history, volumes, wait, ...fields, planOnly };
+    const request = { snapshots: named, app, all, history, volumes, wait, ...fields, planOnly };
     const reply = await connection.call(clusterMethods.DeleteSnapshots, request, {
       signal,
       deadline: DELETION_TIMEOUT_MS,

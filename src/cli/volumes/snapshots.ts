@@ -80,7 +80,9 @@ export function snapshotsText(
   ].join('\n');
 }
 
-function kindCell({ kind, mark, newest, manual }: HeldSnapshot): string {
+function kindCell({ kind, mark, newest, manual, title, until }: HeldSnapshot): string {
+  if (title || until)
+    return `manual${title && `: ${title}`}${until ? `, until ${formatUtcTime(until)}` : ''}`;
   if (kind === 'aside') return `safety snapshot: ${mark}`;
   if (kind === 'sent') return `sent to ${mark}`;
   if (kind === 'unfinished') return 'partially received';

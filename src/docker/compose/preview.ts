@@ -10,6 +10,7 @@ import {
   ROUTES_KEY,
   writtenRoutesOf,
 } from '../../app/definition/service-routes.ts';
+import { ORIGINAL_VOLUME_LABEL } from '../../app/preview.ts';
 import { isProxyNetwork, joinProxyNetwork } from '../../app/proxy-networks.ts';
 import { joinDefaultNetwork } from '../../app/settings/routes/networks.ts';
 import { type AppSummary, SUMMARY_KEY, summaryOf } from '../../app/settings/summary.ts';
@@ -121,7 +122,14 @@ export function toPreviewModel(
       // Pinning replaces the shared network: see `withPreviewNetwork`.
       const proxyNetwork = liveName === appNetworkOf(project) && !offline ? liveName : CLUSTER_NETWORK;
       resources[key] = isShared ? { name: proxyNetwork, external: true } : { ...resource, name };
-      if (!isShared && liveName !== name) liveNames.push(liveName);
+      if (isShared || liveName === name) continue;
+      liveNames.push(liveName);
+      if (kind === 'volumes' && isRehearsal)
+        resources[key] = {
+          ...resource,
+          name,
+          labels: { ...resource?.labels, [ORIGINAL_VOLUME_LABEL]: liveName },
+        };
     }
   }
   const notes: PreviewNotes = {

@@ -86,6 +86,7 @@ export const inspectStep = defineNodeStep({
       compose.config(folder, project, { signal, onWarning }),
       before === undefined ? undefined : readPreviousRelease(compose, before, project, signal),
     ]);
+    const preview = await readPreviewMarker(folder);
     const release = describeRelease({
       config,
       ...previous,
@@ -94,7 +95,7 @@ export const inspectStep = defineNodeStep({
       releaseDir: folder,
       files: await findFilePaths(mountedPaths(config)),
       driver,
-      isPreview: (await readPreviewMarker(folder)) !== undefined,
+      isPreview: preview !== undefined,
       hasUpdateScript: await exists(join(folder, 'update.sh')),
       hasPostMigrateScript: await exists(join(folder, 'post_migrate.sh')),
       serviceJson: serviceJson ?? '',
@@ -105,7 +106,11 @@ export const inspectStep = defineNodeStep({
     const allProfiles = () => compose.config(folder, project, { signal, allProfiles: true });
     warnings.push(...(await checkPreview({ releaseDir: folder, config: allProfiles, release, nodes })));
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));
-    const inspected = { ...release, ...warningFields([...readWarnings(release), ...warnings]) };
+    // The release of a kept rehearsal cannot get a domain.
+    const described = readWarnings(release).filter(
+      ({ reason }) => !preview?.isRehearsal || reason !== 'no-routes',
+    );
+    const inspected = { ...release, ...warningFields([...described, ...warnings]) };
     if (!owned) return inspected;
     if (await hasScript(folder)) findScriptService(config);
     return {

@@ -136,6 +136,8 @@ export const keepStep = defineNodeStep({
     skipsMissing: z.boolean().optional(),
     /** A set is then retained until a user deletes it. */
     isManual: z.boolean().optional(),
+    /** The result has copies with this label. The snapshots themselves expire as usual. */
+    label: z.string().optional(),
   }),
   names: () => true,
   run: async (
@@ -145,18 +147,19 @@ export const keepStep = defineNodeStep({
   ) => {
     const live = action.skipsMissing ? await store.list() : action.volumes;
     const volumes = action.volumes.filter((volume) => live.includes(volume));
-    if (sets?.isUsedBy(mandate.app))
-      return reportSet(
-        await sets.create(mandate.app, volumes, { signal, report, isManual: action.isManual }),
-        report,
-      );
     const snapshots: Record<string, string> = {};
-    for (const volume of volumes) {
-      const name = await store.snapshot(volume, { signal });
-      report(name);
-      snapshots[volume] = name;
-    }
-    return { snapshots };
+    if (sets?.isUsedBy(mandate.app))
+      Object.assign(
+        snapshots,
+        await sets.create(mandate.app, volumes, { signal, report, isManual: action.isManual }),
+      );
+    else for (const volume of volumes) snapshots[volume] = await store.snapshot(volume, { signal });
+    if (action.label === undefined) return reportSet(snapshots, report);
+    const copies = await store.copyWithLabel(Object.values(snapshots), action.label, { signal });
+    return reportSet(
+      Object.fromEntries(copies.map((name) => [assertSnapshotName(name).volume, name])),
+      report,
+    );
   },
   undo: null,
 });

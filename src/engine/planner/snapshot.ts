@@ -32,6 +32,7 @@ export function planSnapshot(
     volumes: readonly string[];
     stop: boolean;
     isManual?: boolean;
+    label?: string | undefined;
     to?: string | undefined;
     around?: Pick<AppBackupSettings, 'before' | 'after'> | null | undefined;
   },
@@ -67,6 +68,7 @@ export function planSnapshot(
     kind: 'keep',
     volumes: [...volumes],
     ...(input.isManual && { isManual: true }),
+    ...(input.label && { label: input.label }),
   });
   if (postCommand)
     steps.add(

@@ -1,9 +1,11 @@
 export { failOverAutomatically } from './deploy/automatic-failover.ts';
 export { deployRelease } from './deploy/deploy-release.ts';
 export { linksToNewCopies } from './deploy/linked-copies.ts';
-export type { DeployDeps, ReleaseSpec } from './deploy/stages.ts';
+export { findReleaseOfCommit } from './deploy/obtain.ts';
+export type { DeployDeps, LockedAppState, ReleaseSpec } from './deploy/stages.ts';
 export type { AppsFeature } from './feature.ts';
 export { deployOrRehearse } from './rehearsal/deploy-or-rehearse.ts';
+export { removeSecretsOf } from './rehearsal/kept-rehearsal.ts';
 export { changeReplica } from './replica/change.ts';
 export { deployRule, migrateTargets } from './rules.ts';
 export type { ReadReleaseNeeds } from './standby/release-needs.ts';

@@ -1,5 +1,6 @@
 import { projectOf } from '../../app/identity.ts';
 import { parseMoment } from '../../app/moment.ts';
+import type { AppRecord } from '../../app/record.ts';
 import { renamedVolume } from '../../app/rename.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
@@ -9,6 +10,7 @@ import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { DeployDeps } from '../apps/index.ts';
 import { type AppBackup, savedNameOf } from './backup.ts';
 import type { ClusterBackups } from './contents/cluster-data.ts';
+import { appFileSchema } from './contents/contents.ts';
 import type { Restic } from './restic/restic.ts';
 import type { BackupStore } from './store/store.ts';
 import { listStoredBackups } from './stored-backups.ts';
@@ -19,6 +21,8 @@ export interface BackupCatalog extends Pick<BackupStore, 'find' | 'open' | 'set'
   list(app: string, signal: AbortSignal): Promise<AppBackup[]>;
   /** Reads a path of a backup. The path starts with the full name of a volume. */
   browse(id: string, path: string, signal: AbortSignal): AsyncIterable<VolumeEntry | Buffer>;
+  /** Returns the app's record in a backup. */
+  recordOf(id: string, signal: AbortSignal): Promise<AppRecord>;
   /** The backups of the data that exists only in Consul. */
   own: ClusterBackups;
 }
@@ -41,6 +45,11 @@ export function createBackupCatalog(
     list: async (app, signal) => {
       const { backups } = await listStoredBackups({ kv, restic }, await backupStore.open(signal), signal);
       return backups.filter((backup) => app === '' || backup.app === app);
+    },
+    recordOf: async (id, signal) => {
+      const { repository } = await backupStore.open(signal);
+      const chunks = await Array.fromAsync(restic.readPath(repository, { id, path: '/app.json' }, signal));
+      return appFileSchema.parse(JSON.parse(Buffer.concat(chunks.filter(Buffer.isBuffer)).toString())).record;
     },
     async *browse(id, path, signal) {
       const { repository } = await backupStore.open(signal);

@@ -27,6 +27,7 @@ import { createClusterBackups } from './contents/cluster-data.ts';
 import { type BackupContents, createBackupContents } from './contents/contents.ts';
 import { backUpApp, backupHandler } from './create-backup.ts';
 import { backupsHandler } from './list-backups.ts';
+import { openMomentHandler } from './moments/open-moment.ts';
 import { backupProblemSource } from './problems.ts';
 import { createRestic } from './restic/restic.ts';
 import { restoreHandler } from './restore.ts';
@@ -115,6 +116,7 @@ export function backupsFeature(
         RestoreCluster: restoreClusterHandler(deps, listSettingParts),
         ProveBackup: proveBackupHandler(deps),
         Restore: restoreHandler(deps),
+        OpenMoment: openMomentHandler(deps),
         RestoreInto: restoreIntoHandler(deps),
       },
       Peer: {

@@ -35,6 +35,11 @@ export const BACKUP_ACCESS_RULES: AccessRules = {
     staff: WRITERS,
     tenant: { targetApps: byName, within: assertNotFromBackup },
   },
+  OpenMoment: {
+    does: 'open earlier states of apps',
+    staff: WRITERS,
+    tenant: { targetApps: byName, within: assertNotFromBackup },
+  },
   // Not for tenants: a backup can contain the secrets of an earlier app with the same name.
   Backup: { does: 'create backups', staff: WRITERS },
   BackupCluster: { does: "back up Consul's data", staff: WRITERS },

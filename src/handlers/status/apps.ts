@@ -115,7 +115,9 @@ function appRows(
     memoryBytes: record.takes?.memory ?? 0,
     following: toFollowingMessage(follows.get(name)),
     updates: updateScheduleOf(record),
-    trial: record.trial ? { of: record.trial.of, until: record.trial.until } : null,
+    trial: record.trial
+      ? { of: record.trial.of, until: record.trial.until, moment: record.trial.moment ?? 0 }
+      : null,
   }));
   const unreadable = records.unreadable.map(({ name, index, error }) => ({
     name,

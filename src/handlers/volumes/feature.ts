@@ -14,6 +14,7 @@ import { openReplicationStates, type ReplicationStates } from '../../volumes/rep
 import type { VolumeSnapshot } from '../../volumes/store.ts';
 import { snapshotIfChanged } from '../../volumes/unchanged.ts';
 import type { Core, Feature } from '../feature.ts';
+import { snapshotHandler } from './create-snapshot.ts';
 import { deleteSnapshotsHandler, nodeDeleteSnapshotsHandler } from './deletion/handlers.ts';
 import { runDepartedNodeCleanup } from './departed-nodes.ts';
 import { historyJobs } from './history/history-jobs.ts';
@@ -27,7 +28,7 @@ import { createSnapshotChooser } from './jobs/snapshots-to-send.ts';
 import { createSpaceRecovery, SPACE_RECOVERY_INTERVAL_MS } from './jobs/space-recovery.ts';
 import { createLastStateSender, type SendLastState } from './last-state/last-state.ts';
 import { createReplicaChecks, type ReplicaChecks, replicaCheckHandlers } from './replica-checks.ts';
-import { cloneHandler, snapshotHandler } from './restore.ts';
+import { cloneHandler } from './restore.ts';
 import { retentionHandler } from './retention.ts';
 import { createMasterRounds, type MasterRounds } from './rounds/master-rounds.ts';
 import { createSetCleanup } from './rounds/set-cleanup.ts';

@@ -5,7 +5,7 @@ import type { EngineContext } from '../../engine/context.ts';
 import { type MasterPlanInput, operateOnMaster } from '../../engine/operations/on-master.ts';
 import type { Plan } from '../../engine/plan.ts';
 import { planRestore, planRestoreToVolume, type RestoreInput } from '../../engine/planner/restore.ts';
-import { planClone, planSnapshot } from '../../engine/planner/snapshot.ts';
+import { planClone } from '../../engine/planner/snapshot.ts';
 import {
   type AvailableSnapshots,
   chooseNamedSnapshots,
@@ -178,19 +178,6 @@ export function upToCompleteSet(
     .flatMap((name) => parseSnapshotName(name) ?? [])
     .filter(({ at }) => until === null || (at !== null && at <= until));
   return { ...available, snapshots: withoutIncompleteSets(earlier, volumes).map(({ name }) => name) };
-}
-
-export function snapshotHandler(deps: EngineContext): RpcHandlers['Cluster']['Snapshot'] {
-  return ({ app, volumes, stop, expires, wait, planOnly }, call) =>
-    operateOnMaster(deps, { app, kind: 'snapshot', wait, planOnly }, call, (found) =>
-      planSnapshot({
-        ...found,
-        volumes: resolveAppVolumes(found.existing, volumes),
-        stop,
-        // No quota limits a tenant's snapshots.
-        isManual: !expires && !found.existing.record.owner,
-      }),
-    );
 }
 
 export function cloneHandler(deps: EngineContext): RpcHandlers['Cluster']['Clone'] {

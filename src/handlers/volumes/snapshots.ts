@@ -20,6 +20,7 @@ import {
 import { estimateSnapshotSpace, SPACE_ESTIMATE_TIMEOUT_MS } from '../../volumes/snapshot-space.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { retainListedSnapshots } from '../../volumes/superseded.ts';
+import { titleOf } from '../../volumes/titled-snapshots.ts';
 
 interface SnapshotQuery {
   project: string;
@@ -166,7 +167,8 @@ export function snapshotRowsOf({ node, snapshots, unfinished }: MasterSnapshots)
     mark: parsed.mark ?? '',
     newest: newest.has(parsed.name),
     periodic: isReplicationSnapshot(parsed),
-    ...(isManualSnapshot(parsed) && { manual: true }),
+    ...((isManualSnapshot(parsed) || titleOf(parsed)) && { manual: true }),
+    ...titleOf(parsed),
     parsed,
   });
   return [

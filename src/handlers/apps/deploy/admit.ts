@@ -93,7 +93,7 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
   // Snapshots replace neither undeclared volumes nor those that another app also writes to.
   const choices =
     spec.data.from === 'snapshots'
-      ? spec.data.choices.filter(
+      ? (spec.chooseSnapshots?.(deploy.release) ?? spec.data.choices).filter(
           ({ volume }) => record.volumes.includes(volume) && !jointlyWritten.includes(volume),
         )
       : [];

@@ -1,7 +1,7 @@
 // A preview must not reach the live targets of its original's links, so it gets copies of them. Each is a
 // kept rehearsal of the target's running release: offline, private, and with the target's secrets.
 import { randomBytes, randomUUID } from 'node:crypto';
-import { normaliseRepo } from '../../../app/identity.ts';
+import { type Identity, normaliseRepo } from '../../../app/identity.ts';
 import { linkTargetFieldsOf } from '../../../app/link-target.ts';
 import type { AppLink } from '../../../app/links.ts';
 import { describePreview, KEPT_REHEARSAL_BRANCH } from '../../../app/preview.ts';
@@ -19,12 +19,25 @@ import { deployRelease } from './deploy-release.ts';
 import { dataToCopy } from './preview.ts';
 import type { DeployDeps, ResolveSpec } from './stages.ts';
 
+/** The copy of a link's target, before it is deployed. */
+export interface LinkedCopy {
+  target: NamedRecord;
+  identity: Identity;
+  label: string;
+  /** The preview for which the copy is created. */
+  serves: string;
+  /** Creates the copies of the target's own link targets, and returns the links to them. */
+  links(): Promise<AppLink[]>;
+}
+
 interface CopyRequest {
   /** The operation that creates the preview. */
   operation: AppOperation;
   by: string;
   /** If false, the copies start with empty volumes. */
   copiesData: boolean;
+  /** Deploys each copy with another release and other data than the current ones. No target is locked then. */
+  deploy?(operation: AppOperation, copy: LinkedCopy): Promise<void>;
 }
 
 /**
@@ -83,7 +96,7 @@ export async function linksToNewCopies(
 async function createCopy(
   deps: DeployDeps,
   target: NamedRecord,
-  { operation: client, by, copiesData }: CopyRequest,
+  { operation: client, by, copiesData, deploy }: CopyRequest,
   ownLinks: () => Promise<AppLink[]>,
 ): Promise<NamedRecord> {
   const { signal, tenant, caller } = client;
@@ -131,7 +144,7 @@ async function createCopy(
   try {
     const request = {
       app: identity.name,
-      source: target.name,
+      ...(!deploy && { source: target.name }),
       kind: 'deploy',
       requestId,
       by,
@@ -140,7 +153,10 @@ async function createCopy(
     await runOperation(
       deps,
       { ...request, tenant, ...(caller && { caller }), signal, emit: () => undefined },
-      (operation) => deployRelease(deps, operation, resolveSpec(operation)),
+      (operation) =>
+        deploy
+          ? deploy(operation, { target, identity, label, serves: client.app, links: ownLinks })
+          : deployRelease(deps, operation, resolveSpec(operation)),
     );
   } catch (thrown) {
     report('FAILED');

@@ -20,6 +20,7 @@ import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { OperationRequest } from '../../../engine/operations/request.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import type { DeployInput, RecordReview } from '../../../engine/planner/deploy-input.ts';
+import type { SnapshotChoice } from '../../../engine/planner/snapshot-choice.ts';
 import type { Rehearsal__Output as Rehearsal } from '../../../generated/covey/v1/Rehearsal.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import type { AppNeeds, AppNodes } from '../../../placement/candidates.ts';
@@ -87,6 +88,10 @@ export interface ReleaseSpec
   otherTags?: Readonly<Record<string, string>>;
   /** `images` have passed a rehearsal, so none of them may be pulled or built again. */
   hasTestedImages?: boolean;
+  /** A new kept rehearsal has its secrets already, and gets none of its original's. */
+  hasOwnSecrets?: boolean;
+  /** Replaces the choices in `data`, for volumes whose names only the release shows. */
+  chooseSnapshots?(release: Release): SnapshotChoice[];
   /** Open questions about the settings get their default answers. */
   acceptDefaults?: boolean | undefined;
   /** The volume keys and host paths that the app may start to share with other apps. */

@@ -1,5 +1,6 @@
 // A kept rehearsal is an offline preview that runs a rehearsed release with the app's real variables
 // and secrets. It never runs anything else.
+import { keptCopyTitleOf } from '../../../app/preview.ts';
 import type { AppRecord, NamedRecord } from '../../../app/record.ts';
 import { isSameSettings } from '../../../app/settings/settings.ts';
 import { findApp, loadRecord } from '../../../cluster/records.ts';
@@ -34,9 +35,15 @@ export function withKeptRelease(spec: ReleaseSpec, existing: NamedRecord | undef
   const hasOtherSettings = spec.settings !== undefined && !isSameSettings(spec.settings, settings);
   const hasOtherCode = ![commit, ''].includes(spec.commit) || spec.newest || spec.update;
   if (!spec.preview && !hasOtherSettings && !hasOtherCode) return { ...spec, commit };
-  throw new CoveyError('refused', `${existing.name} is a kept rehearsal, so its release cannot change.`, {
-    hint: `To replace it, rehearse another release of ${trial.of} with \`--rehearse --keep\`.`,
-  });
+  throw new CoveyError(
+    'refused',
+    `${existing.name} is ${keptCopyTitleOf(trial)}, so its release cannot change.`,
+    {
+      hint: trial.moment
+        ? `To open another time, run \`covey app open ${trial.of} --at TIME\`.`
+        : `To replace it, rehearse another release of ${trial.of} with \`--rehearse --keep\`.`,
+    },
+  );
 }
 
 /** Runs a deploy. A new kept rehearsal first gets its original's secrets, which include the variables. */
@@ -46,7 +53,7 @@ export async function withOriginalSecrets(
   deploy: () => Promise<void>,
 ): Promise<void> {
   const { preview } = spec;
-  if (existing || !preview?.rehearsal) return await deploy();
+  if (existing || !preview?.rehearsal || spec.hasOwnSecrets) return await deploy();
   const original = findApp(records, preview.of);
   const { app, signal } = operation;
   const owner = original.record.owner ?? undefined;

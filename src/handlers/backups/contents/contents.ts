@@ -45,7 +45,7 @@ const UPLOAD_DIR_PREFIX = 'of-';
 const DOWNLOAD_DIR = 'volumes';
 
 /** The file `app.json` of a backup. */
-const appFileSchema = z.object({
+export const appFileSchema = z.object({
   version: z.literal(1),
   app: z.string(),
   record: recordSchema,

@@ -9,6 +9,7 @@ import type { DeleteSnapshotsRequest__Output as DeleteSnapshotsRequest } from '.
 import { CoveyError } from '../../../lib/errors.ts';
 import type { CallContext } from '../../../rpc/handler.ts';
 import { assertSnapshotName, assertVolumeName, bySnapshotDate } from '../../../volumes/snapshot-name.ts';
+import { titleOf } from '../../../volumes/titled-snapshots.ts';
 import { querySnapshotsOnNodes, type SnapshotRow, snapshotRowsOf } from '../snapshots.ts';
 
 /** One node's copy of a snapshot. `app` is undefined if its volume belongs to no existing app. */
@@ -54,10 +55,14 @@ export async function selectSnapshotsToDelete(
   }
   const isNamed = (full: string, typed: string) =>
     full === typed || (app !== '' && full === `${project}_${typed}`);
-  const isSelected = ({ parsed: { name, volume, kind }, app: owner }: SelectedSnapshot) => {
+  const isSelected = ({ parsed, app: owner }: SelectedSnapshot) => {
+    const { name, volume, kind } = parsed;
     if (request.snapshots.length > 0) return request.snapshots.some((typed) => isNamed(name, typed));
     if (request.volumes.length > 0 && !request.volumes.some((typed) => isNamed(volume, typed))) return false;
-    const neverExpires = kind === 'aside' || !(owner && snapshottedVolumes(owner.record).includes(volume));
+    const isInUse = owner && snapshottedVolumes(owner.record).includes(volume);
+    // A user who has named a snapshot deletes it by that name.
+    if (isInUse && titleOf(parsed)) return false;
+    const neverExpires = kind === 'aside' || !isInUse;
     return neverExpires ? all : history;
   };
   const snapshots = visible

@@ -10,11 +10,8 @@ import type { CloneRequest__Output } from '../../../../src/generated/covey/v1/Cl
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import type { SnapshotRequest__Output } from '../../../../src/generated/covey/v1/SnapshotRequest.ts';
-import {
-  cloneHandler,
-  restoreSnapshotsHandler,
-  snapshotHandler,
-} from '../../../../src/handlers/volumes/restore.ts';
+import { snapshotHandler } from '../../../../src/handlers/volumes/create-snapshot.ts';
+import { cloneHandler, restoreSnapshotsHandler } from '../../../../src/handlers/volumes/restore.ts';
 import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';

@@ -83,7 +83,7 @@ const tenantAppCalls = [
   ...['Follow', 'Push', 'Up', 'Settings', 'Rename', 'Link', 'Block'],
   ...['Traffic', 'Steps', 'Outdated', 'ScheduleUpdates', 'SiteCertificates', 'Template'],
   ...['Protect', 'OpenSite', 'Failover', 'SetFailover', 'TestFailover', 'ScheduleFailoverTest'],
-  ...['ChangeSource', 'RestoreInto', 'ReleaseChanges'],
+  ...['ChangeSource', 'RestoreInto', 'OpenMoment', 'ReleaseChanges'],
   ...['CopyIn', 'CopyOut'],
   ...['ImportImage', 'ImportData', 'ImportTools'],
   ...['Exec', 'Files', 'Logs', 'App', 'Releases', 'Snapshots', 'Volumes', 'Watch', 'History', 'Render'],
