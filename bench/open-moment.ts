@@ -63,7 +63,14 @@ try {
   const inDatabase = (...command: string[]) => operator.covey('exec', APP, 'db', '--', ...command);
   const rows = [['`docker compose up --wait`', `${(await timeCompose()).toFixed(1)} s`]];
   for (const [size, scale] of Object.entries(SCALES)) {
-    await inDatabase('pgbench', '--username=postgres', '--initialize', '--quiet', `--scale=${scale}`);
+    await inDatabase(
+      'pgbench',
+      '--username=postgres',
+      '--initialize',
+      '--quiet',
+      `--scale=${scale}`,
+      'postgres',
+    );
     await inDatabase('psql', '--username=postgres', '--command=CHECKPOINT');
     await operator.covey('snapshot', 'create', APP, '--wait');
     const times: number[] = [];

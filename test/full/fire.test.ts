@@ -67,16 +67,17 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => stack.disposeAsync());
 
-/** Sets the S3 store on node2, after every peer has been made to trust its certificate. */
-async function setBackupStore(...flags: string[]): Promise<void> {
+/** Runs a command with the secrets of the S3 store on node2, after every peer has been made to trust its certificate. */
+async function withStoreSecrets(...args: string[]): Promise<string> {
   const trust = ['docker', 'exec', '-i', 'covey-peer', 'tee', '-a', '/etc/ssl/certs/ca-certificates.crt'];
   const certificate = await readFile(s3.certificate, 'utf8');
   for (const node of NODES)
     expect(await runOn(node, trust, { input: certificate })).toMatchObject({ exitCode: 0 });
   const secrets = Object.entries(s3.credentials).map(([key, value]) => `${key}=${value}`);
   const input = [PASSWORD, ...secrets].join('\n');
-  const result = await runOn('node2', ['covey', 'backup', 'store', s3.url, ...flags], { input });
+  const result = await runOn('node2', ['covey', ...args], { input });
   expect(result).toMatchObject({ exitCode: 0, stderr: '' });
+  return result.stdout;
 }
 
 /** Writes notes until `end` is called. `signed` lists the acknowledged notes with their times. */
@@ -103,7 +104,7 @@ function startWriter() {
 }
 
 it('three new machines restore everything from the backup store, and no backed-up row is missing', async () => {
-  await setBackupStore();
+  await withStoreSecrets('backup', 'store', s3.url);
   settings = await readSettings();
   for (const each of CONFIGURED_APPS) await must('node2', 'covey', 'backup', 'create', each, '--wait');
   const writer = startWriter();
@@ -123,11 +124,9 @@ it('three new machines restore everything from the backup store, and no backed-u
   await removeMachines({ log });
   await lab.up(NODES.length, { log });
   const startedAt = performance.now();
-  await setBackupStore('--adopt');
-  await must('node2', 'covey', 'backup', 'restore', '--consul', '--yes');
+  const restoreOutput = await withStoreSecrets('cluster', 'restore', s3.url, '--yes');
   expect(await must('node2', 'covey', 'user', 'list')).toMatch(/fire-anna +viewer/);
   const { backups } = JSON.parse(await must('node2', 'covey', 'backup', 'list', app.name, '--json'));
-  const restoreOutput = await must('node2', 'covey', 'backup', 'restore', '--all', '--yes');
   const at = Number(backups.at(-1).at);
   expect(restoreOutput).toContain(new Date(at).toISOString().slice(0, 19));
   expect(restoreOutput).toContain('Restored 3 of 3 apps.');

@@ -40,7 +40,7 @@ export async function runClusterRestore(command: Command, options: Options): Pro
       );
     const planned = await call({ at, id: '', planOnly: true });
     if (json && plan) return printJson(planned);
-    if (!json) print(planText(planned, overwrite));
+    if (!json) print(clusterDataText(planned, overwrite));
     const hasNothingToRestore = !planned.parts.some((part) => willBeRestored(part, overwrite));
     if (!json && hasNothingToRestore) return;
     if (!(await shouldProceed(options, 'Restore the cluster data?', session))) return;
@@ -55,7 +55,7 @@ type Part = RestoreClusterReply['parts'][number];
 const willBeRestored = ({ kind, differs }: Part, overwrite: boolean): boolean =>
   kind !== 'app' && (!differs || overwrite);
 
-function planText({ at, node, parts }: RestoreClusterReply, overwrite: boolean): string {
+export function clusterDataText({ at, node, parts }: RestoreClusterReply, overwrite: boolean): string {
   const isSkipped = (part: Part) => part.kind !== 'app' && !willBeRestored(part, overwrite);
   const rows = parts
     .filter(({ kind }) => kind !== 'app')
@@ -73,7 +73,9 @@ function planText({ at, node, parts }: RestoreClusterReply, overwrite: boolean):
     `Backup from ${formatUtcTime(at)}, uploaded by ${node}`,
     formatTable(['WHAT', 'NAME', '', ''], rows, 'Nothing to restore: the cluster already has this data.'),
     ...(parts.some(isSkipped)
-      ? ['Entries that differ from the backup are not changed. Pass `--overwrite` to replace them.']
+      ? [
+          'Entries that differ from the backup are not changed. To replace them, run `covey backup restore --consul --overwrite`.',
+        ]
       : []),
     ...(apps.length > 0
       ? [formatTitledList('These apps are missing. Restore them with `covey backup restore --all`:', apps)]

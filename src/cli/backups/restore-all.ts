@@ -4,6 +4,7 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { Backup__Output as Backup } from '../../generated/covey/v1/Backup.ts';
 import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import { formatSize } from '../../lib/bytes.ts';
+import { formatDuration } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { readProgressWarning } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
@@ -20,7 +21,7 @@ interface Options extends ConfirmationOptions {
 }
 
 /** An app to restore. With `--json`, it is printed unchanged. */
-interface PlannedRestore {
+export interface PlannedRestore {
   app: string;
   /** The time of the backup to restore, in Unix milliseconds. */
   at: number;
@@ -56,35 +57,52 @@ function planRestores(
   });
 }
 
-/** Restores the missing apps one at a time. If one fails, the others are still restored. */
+/** `covey backup restore --all`. */
 export async function restoreAllApps(command: Command, options: Options): Promise<void> {
-  const { at = '', master, wait = false } = options;
   assertCanConfirm(options);
   await withPeer(command, async (session) => {
-    const { connection, signal, json } = session;
-    const [{ backups }, { apps }, { nodes }] = await Promise.all([
-      connection.call(clusterMethods.Backups, { app: '', at }, { signal, deadline: BACKUP_STORE_TIMEOUT_MS }),
-      connection.call(clusterMethods.Apps, {}, { signal }),
-      connection.call(clusterMethods.Nodes, {}, { signal }),
-    ]);
-    const restores = planRestores({ backups, apps, nodes }, master);
-    if (json) printJson({ coming: restores });
+    const restores = await listMissingApps(session, options);
+    if (session.json) printJson({ coming: restores });
     else
       print(
         `${restoresText(restores)}\nTo restore users, tokens and secrets, run \`covey backup restore --consul\`.`,
       );
     if (restores.length === 0 || !(await shouldProceed(options, 'Restore these apps?', session))) return;
-    const failed: { app: string; code: string; message: string }[] = [];
-    const requests = restores.map(({ app, node }) => ({ app, at, master: node, wait, fromBackup: true }));
-    for (const { app, ...fields } of await withLinkTargetsFirst(requests, session)) {
-      const request = { app, ...fields, requestId: randomUUID() };
-      const failure = await restoreApp(request, session);
-      if (failure) failed.push({ app, ...failure });
-    }
-    if (failed.length > 0) process.exitCode = EXIT_PROBLEMS;
-    if (json) printJson({ failed });
-    else print(`\nRestored ${restores.length - failed.length} of ${restores.length} apps.`);
+    await restoreApps(session, restores, options);
   });
+}
+
+/** @param isWanted omits backups before their apps are spread over the nodes */
+export async function listMissingApps(
+  { connection, signal }: CliSession,
+  { at = '', master }: Options,
+  isWanted: (backup: Backup) => boolean = () => true,
+): Promise<PlannedRestore[]> {
+  const [{ backups }, { apps }, { nodes }] = await Promise.all([
+    connection.call(clusterMethods.Backups, { app: '', at }, { signal, deadline: BACKUP_STORE_TIMEOUT_MS }),
+    connection.call(clusterMethods.Apps, {}, { signal }),
+    connection.call(clusterMethods.Nodes, {}, { signal }),
+  ]);
+  return planRestores({ backups: backups.filter(isWanted), apps, nodes }, master);
+}
+
+/** Restores the apps one at a time, and returns those that have failed. The others are still restored. */
+export async function restoreApps(
+  session: CliSession,
+  restores: readonly PlannedRestore[],
+  { at = '', wait = false }: Options,
+): Promise<string[]> {
+  const failed: { app: string; code: string; message: string }[] = [];
+  const requests = restores.map(({ app, node }) => ({ app, at, master: node, wait, fromBackup: true }));
+  for (const { app, ...fields } of await withLinkTargetsFirst(requests, session)) {
+    const request = { app, ...fields, requestId: randomUUID() };
+    const failure = await restoreApp(request, session);
+    if (failure) failed.push({ app, ...failure });
+  }
+  if (failed.length > 0) process.exitCode = EXIT_PROBLEMS;
+  if (session.json) printJson({ failed });
+  else print(`\nRestored ${restores.length - failed.length} of ${restores.length} apps.`);
+  return failed.map(({ app }) => app);
 }
 
 /** Orders the restores so that each app follows the targets of its links, which its plan names. */
@@ -133,12 +151,12 @@ async function restoreApp(
   }
 }
 
-function restoresText(restores: readonly PlannedRestore[]): string {
+export function restoresText(restores: readonly PlannedRestore[]): string {
   const rows = restores.map(({ app, at, bytes, node }) => [
-    ...[app, formatUtcTime(at), bytes === 0 ? '-' : formatSize(bytes), node],
+    ...[app, formatUtcTime(at), formatDuration(Date.now() - at), bytes === 0 ? '-' : formatSize(bytes), node],
   ]);
   return formatTable(
-    ['APP', 'BACKUP OF', 'SIZE', 'TO'],
+    ['APP', 'BACKUP OF', 'AGE', 'SIZE', 'TO'],
     rows,
     'Nothing to restore: no backed-up app is missing from the cluster.',
   );

@@ -21,6 +21,7 @@ interface Options {
   between?: string;
   zone?: string;
   adopt?: boolean;
+  readOnly?: boolean;
   remove?: boolean;
   yes?: boolean;
 }
@@ -80,7 +81,8 @@ export function backupStoreCommand(): Command {
       '--zone <name>',
       "set the time zone of `--between`, such as Europe/Berlin (default: this machine's)",
     )
-    .option('--adopt', 'use a store that contains the backups of another cluster')
+    .option('--adopt', 'take over the store of another cluster, which then cannot write to it')
+    .option('--read-only', 'only list and restore the backups of another cluster in the store')
     .option('--remove', 'stop all backups, and remove the store from the cluster')
     .option('--yes', 'remove the store without asking for confirmation')
     .addHelpText('after', help)
@@ -94,8 +96,21 @@ export function backupStoreCommand(): Command {
       const limit = limitUpload === undefined ? {} : { limit: limitUpload };
       if (url === 'off' && !yes && !(await confirmRemoval(command))) return;
       const secrets =
-        url === undefined || url === 'off' ? {} : await interruptible((signal) => readSecrets(url, signal));
-      const request = { url: url ?? '', ...secrets, every, prove, keep, ...limit, between, zone, adopt };
+        url === undefined || url === 'off'
+          ? {}
+          : await interruptible((signal) => readStoreSecrets(url, signal));
+      const request = {
+        url: url ?? '',
+        ...secrets,
+        every,
+        prove,
+        keep,
+        ...limit,
+        between,
+        zone,
+        adopt,
+        readOnly: options.readOnly,
+      };
       await callAndPrint(command, clusterMethods.SetBackupStore, request, storeText, {
         deadline: STORE_TEST_TIMEOUT_MS,
       });
@@ -127,7 +142,7 @@ const CREDENTIAL_PROMPTS: Record<string, readonly [name: string, question: strin
   ],
 };
 
-async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
+export async function readStoreSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
   if (!process.stdin.isTTY) {
     const hint = 'Pipe in the encryption password and the credentials. See `covey backup store --help`.';
     return parseStoreSecrets((await readSecretValue('', { trim: false, hint }, signal)).toString());
@@ -155,7 +170,19 @@ function storeText(reply: BackupStoreReply): string {
   return [settingsText(reply), ...reply.warnings.map((warning) => `warning: ${warning}`)].join('\n');
 }
 
-function settingsText({ url, every, prove, keep, limit, between, changed, by }: BackupStoreReply): string {
+function settingsText({
+  url,
+  every,
+  prove,
+  keep,
+  limit,
+  between,
+  changed,
+  by,
+  readOnly,
+}: BackupStoreReply): string {
+  if (readOnly)
+    return `This cluster only reads the backups in ${url}, and backs up no app.\nSet by ${by} at ${formatUtcTime(changed)}.`;
   if (url === '') return 'No backup store is configured. Run `covey backup store URL` to set one.';
   const schedule =
     every === 'off'

@@ -13,9 +13,10 @@ import type { UninstallOptions } from './uninstall.ts';
 /** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
 export function clusterCommand(): Command {
   return new Command('cluster')
-    .description('create, configure, upgrade, watch and recover a cluster')
+    .description('create, configure, upgrade, watch and restore a cluster')
     .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster upgrade')
     .addCommand(withSshSession(initCommand()))
+    .addCommand(withSshSession(restoreCommand()))
     .addCommand(listCommand())
     .addCommand(useCommand())
     .addCommand(withSshSession(upgradeCommand()))
@@ -40,13 +41,15 @@ function withSshSession(command: Command): Command {
   });
 }
 
+const certificatesOption = (): Option =>
+  new Option('--certificates <kind>', 'choose the issuer of site certificates (default: acme)').choices([
+    'acme',
+    'internal',
+  ]);
+
 function initCommand(): Command {
-  const certificatesOption = new Option(
-    '--certificates <kind>',
-    'choose the issuer of site certificates (default: acme)',
-  );
   return addNewNodeOptions(machineCommand('init', 'create a cluster from one or more machines'))
-    .addOption(certificatesOption.choices(['acme', 'internal']))
+    .addOption(certificatesOption())
     .option(
       '--acme-email <address>',
       'set the email address of the ACME account (default: prompt on a terminal)',
@@ -56,6 +59,38 @@ function initCommand(): Command {
       '\nExamples:\n  covey cluster init admin@server1 admin@server2 admin@server3' +
         '\n  covey cluster init root@server1 --address 10.0.0.1 --plan',
     );
+}
+
+const restoreHelp = `
+Sets up the machines as a new cluster, and restores the users, the settings and
+all apps from the backup store. It asks for the password and the credentials
+like \`covey backup store\`, and shows the age of the data before you confirm.
+Without machines, it restores into the selected cluster.
+
+The new cluster then takes over the store, and the old one can no longer write
+to it. If the command is interrupted, run it again.
+
+Examples:
+  covey cluster restore s3:https://s3.example.com/covey root@server1 --cluster new
+  covey cluster restore sftp:backup@vault.example.com:/srv/covey --yes < store.env`;
+
+function restoreCommand(): Command {
+  const command = new Command('restore')
+    .description('rebuild a lost cluster from its backup store')
+    .argument('<url>', 'location of the backup store')
+    .argument('[machines...]', 'SSH destinations of empty servers, such as root@server1')
+    .option(
+      '--at <time>',
+      'use the newest backups at or before this time (UTC by default) or age, such as 2d',
+    )
+    .option('--yes', YES_HELP);
+  return addNewNodeOptions(command)
+    .addOption(certificatesOption())
+    .addHelpText('after', restoreHelp)
+    .action(async (url: string, machines: string[]) => {
+      const { restoreCluster } = await import('../backups/restore-cluster.ts');
+      await restoreCluster(url, machines, command);
+    });
 }
 
 export function addNodeCommand(): Command {

@@ -66,14 +66,14 @@ interface PlannedMachine extends Candidate {
 
 /**
  * Sets up machines as nodes, or upgrades one node. All checks run on all machines before anything
- * changes. An interrupted run resumes when it is repeated.
+ * changes. An interrupted run resumes when it is repeated. Returns the name of the cluster.
  */
 export async function setUpNodes(
   action: NodeSetupAction,
   targets: readonly string[],
   options: NodeSetupOptions,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string> {
   assertAcmeEmail(options.acmeEmail ?? '');
   const requests = parseRequests(targets, options);
   const cluster = (await selectedClusterName(options.cluster)) ?? 'default';
@@ -118,7 +118,7 @@ export async function setUpNodes(
       machine.problems,
     );
   }
-  if (options.plan) return;
+  if (options.plan) return cluster;
   assertNoProblems(action, machines);
   if (firewall) {
     // The machines cannot test the nodes' ports until they are admitted, which expires if they do not join.
@@ -148,6 +148,7 @@ export async function setUpNodes(
   }
   for (const machine of machines)
     reporter.finished(cluster, machine, (await selectedClusterName()) === cluster);
+  return cluster;
 }
 
 type MachineRequest = Pick<Candidate, 'machine' | 'zone'> & {

@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { RestoreRequest } from '../../generated/covey/v1/RestoreRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { runClusterRestore } from '../backups/cluster.ts';
@@ -77,6 +77,12 @@ export function backupRestoreCommand(): Command {
     .option('--overwrite', 'also replace existing entries that differ from the backup (requires `--consul`)')
     .option('--master <node>', 'run a removed app on this node (default: the node that uploaded the backup)')
     .addOption(openOption())
+    .addOption(
+      new Option(
+        '--download-only',
+        'only download the data, so that a later restore needs just the changes',
+      ).conflicts(['all', 'consul', 'from', 'to', 'volume', 'snapshot', 'plan']),
+    )
     .option('--online', 'with `--from`, create an ordinary app instead of an offline preview');
   return addRestoreOptions(command)
     .addHelpText('after', backupHelp)
@@ -140,7 +146,7 @@ async function restore(app: string | undefined, options: Options, command: Comma
   };
   await runOperationCommand(command, clusterMethods.Restore, request, {
     ...options,
-    question: 'Restore the data?',
+    question: options.downloadOnly ? undefined : 'Restore the data?',
     // The plan for a removed app names no snapshots, so there is nothing to pin.
     pinToPlan: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
   });

@@ -50,6 +50,8 @@ export interface BackupState {
   since: number;
   /** When the retention pattern was last changed, in unix milliseconds. */
   keepChanged?: number | undefined;
+  /** The store belongs to another cluster. Nothing is scheduled then. */
+  readOnly?: boolean | undefined;
   /** The most recent backups, by app. */
   last: ReadonlyMap<string, LastBackups>;
   proofs: ReadonlyMap<string, VerificationState>;
@@ -65,6 +67,7 @@ export function parseBackupState(entries: readonly KvEntry[]): BackupState {
   let [intervalMs, verifyIntervalMs, since] = [0, 0, 0];
   let hours: Hours | undefined;
   let keepChanged: number | undefined;
+  let readOnly: boolean | undefined;
   let upkeep: UpkeepState | undefined;
   const last = new Map<string, LastBackups>();
   const verifications = new Map<string, VerificationState>();
@@ -77,6 +80,7 @@ export function parseBackupState(entries: readonly KvEntry[]): BackupState {
         [intervalMs, since] = [parseInterval(settings.every), settings.changed];
         hours = settings.hours ?? undefined;
         keepChanged = settings.keepChanged;
+        readOnly = settings.readOnly;
         verifyIntervalMs = parseInterval(settings.prove);
       } else if (key.startsWith(BACKUP_PREFIX))
         last.set(key.slice(BACKUP_PREFIX.length), parseLast(key, value));
@@ -87,8 +91,9 @@ export function parseBackupState(entries: readonly KvEntry[]): BackupState {
     } catch {} // the next backup or verification rewrites its key; `covey backup store` reports bad settings
   }
   return {
-    every: intervalMs,
-    prove: verifyIntervalMs,
+    every: readOnly ? 0 : intervalMs,
+    prove: readOnly ? 0 : verifyIntervalMs,
+    readOnly,
     since,
     hours,
     keepChanged,

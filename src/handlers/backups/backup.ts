@@ -11,6 +11,7 @@ import { FROM_BACKUP_LABEL, formatSnapshotName } from '../../volumes/snapshot-na
 import { RENAME_TAG_PREFIX, withRenamesInTags } from './rename-tags.ts';
 import type { ResticSnapshot } from './restic/restic.ts';
 import { type BackupStoreSettings, clusterTag } from './store/store.ts';
+import { WRITER_TAG_PREFIX } from './store/writer.ts';
 
 /** A backup of one app, derived from a restic snapshot. */
 export interface AppBackup {
@@ -50,7 +51,7 @@ export function appBackupsOf(
   const ownTag = clusterTag(settings);
   const renames = withRenamesInTags(recorded, snapshots, ownTag);
   return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
-    const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX, RENAME_TAG_PREFIX];
+    const prefixes = [IMAGE_TAG_PREFIX, VARIABLES_TAG_PREFIX, RENAME_TAG_PREFIX, WRITER_TAG_PREFIX];
     const name = tags.find((tag) => tag !== ownTag && !prefixes.some((prefix) => tag.startsWith(prefix)));
     if (name === undefined || !tags.includes(ownTag)) return [];
     const later = renamesSince(name, at, renames);

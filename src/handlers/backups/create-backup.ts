@@ -25,6 +25,7 @@ import type { BackupDeps } from './catalog.ts';
 import type { BackupContents, SavedBackup } from './contents/contents.ts';
 import { remoteBackups } from './remote.ts';
 import { noBackupStore } from './store/store.ts';
+import { assertWriter } from './store/writer.ts';
 
 export type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
@@ -45,7 +46,9 @@ export function backupHandler(deps: BackupDeps): RpcHandlers['Cluster']['Backup'
  */
 export async function backUpApp(deps: BackupDeps, app: string, options: BackupOptions): Promise<SavedBackup> {
   const { signal, emit } = options;
-  if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
+  const settings = await deps.backups.find(signal);
+  if (settings === undefined) throw noBackupStore();
+  assertWriter(settings);
   const existing = findApp(await loadRecords(deps.kv, signal), app);
   const record = async (outcome: Parameters<typeof recordBackupOutcome>[2]) => {
     if (!(await isReplacedByNewApp(deps.kv, existing))) await recordBackupOutcome(deps.kv, app, outcome);

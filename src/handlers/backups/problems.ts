@@ -24,6 +24,13 @@ export function backupProblems(
   records: readonly ExistingRecord[],
   now: number,
 ): Problem[] {
+  if (state?.readOnly)
+    return [
+      statusProblem('backup-not-scheduled', {
+        message: 'No app is backed up, because the cluster only reads the backup store of another cluster.',
+        fix: 'Run `covey backup store URL` with a store of its own, or `covey backup store --adopt` if the other cluster no longer exists.',
+      }),
+    ];
   const { every: defaultIntervalMs = 0, since: configuredAt = 0, hours, last } = state ?? {};
   const outsideHoursMs = hours ? msOutsideHours(hours) : 0;
   /** `app` is undefined for the backup of Consul's data. */

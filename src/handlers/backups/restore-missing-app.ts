@@ -49,11 +49,7 @@ export async function createAppFromBackup(
   const pairs = backupVolumesIn(backup, app);
   if (isCopy) assertNamesUnused(app, pairs, await loadRecords(deps.kv, call.signal));
   const live = liveMemberNames(await deps.members());
-  const node = request.master || backup.node;
-  if (!live.includes(node))
-    throw new CoveyError('refused', `Cannot restore ${app} on ${node}: it is not a live node.`, {
-      hint: 'Choose another node with `--master NODE`.',
-    });
+  const node = restoreNodeOf(request, backup, live);
   const download = { node, backup, pairs: planOnly ? [] : pairs, into: { app, images: !planOnly } };
   const loaded = await downloadBackup(deps, download, call.signal, emit);
   const { record, secrets, images } = loaded;
@@ -147,6 +143,19 @@ export async function createAppFromBackup(
       for (const name of secrets)
         await deps.vault.remove({ app, owner: record?.owner, name }, AbortSignal.timeout(deps.timeouts.undo));
   }
+}
+
+/** Returns the node for an app that does not exist. Errors: `refused`. */
+export function restoreNodeOf(
+  { app, master }: Pick<MissingAppRequest, 'app' | 'master'>,
+  backup: AppBackup,
+  live: readonly string[],
+): string {
+  const node = master || backup.node;
+  if (live.includes(node)) return node;
+  throw new CoveyError('refused', `Cannot restore ${app} on ${node}: it is not a live node.`, {
+    hint: 'Choose another node with `--master NODE`.',
+  });
 }
 
 /** Returns the record that the app of a backup had when it was destroyed, if it had restrictions. */

@@ -16,15 +16,20 @@ import { fullSnapshotName, resolveReplaceableVolumes, restoreSnapshotsHandler } 
 import { type AppBackup, backupSnapshotNames, backupVolumesIn, isBackupOfEarlierApp } from './backup.ts';
 import { type BackupDeps, selectAppBackup } from './catalog.ts';
 import { downloadBackup, withBackupContents } from './download.ts';
-import { createAppFromBackup } from './restore-missing-app.ts';
+import { createAppFromBackup, restoreNodeOf } from './restore-missing-app.ts';
 
 /**
  * Handles `Restore`, which restores an app's volumes from snapshots on its master or from a backup.
  */
 export function restoreHandler(deps: BackupDeps): RpcHandlers['Cluster']['Restore'] {
   const fromSnapshots = restoreSnapshotsHandler(deps);
-  return (request, call) =>
-    request.fromBackup ? restoreFromBackup(deps, request, call) : fromSnapshots(request, call);
+  return (request, call) => {
+    if (request.downloadOnly && (!request.fromBackup || request.to || request.volumes.length > 0))
+      throw new CoveyError('invalid', '`--download-only` applies only to all volumes of a backup.', {
+        hint: 'Run `covey backup restore APP --download-only`.',
+      });
+    return request.fromBackup ? restoreFromBackup(deps, request, call) : fromSnapshots(request, call);
+  };
 }
 
 async function* restoreFromBackup(
@@ -37,6 +42,15 @@ async function* restoreFromBackup(
   assertRecordReadable(records, app);
   const existing = records.readable.find(({ name }) => name === app);
   const backup = await selectAppBackup(deps, request, call.signal);
+  if (request.downloadOnly) {
+    const node =
+      existing?.record.master ?? restoreNodeOf(request, backup, liveMemberNames(await deps.members()));
+    const pairs = request.planOnly ? [] : backupVolumesIn(backup, app);
+    yield* streamMessages(
+      async (emit) => void (await downloadBackup(deps, { node, backup, pairs }, call.signal, emit)),
+    );
+    return;
+  }
   if (existing === undefined) {
     yield* streamMessages((emit) => createAppFromBackup(deps, { request, backup, call }, emit));
     return;
@@ -87,7 +101,15 @@ export async function* restoreBackupVolumes(
       await downloadBackup(deps, { node: record.master, backup, pairs }, call.signal, emit);
     });
   const peer = planOnly ? withBackupContents(deps.peer, { snapshots, images: [] }) : deps.peer;
-  const selection = { fromBackup: false, at: '', volumes: [], snapshots, master: '', open: [] };
+  const selection = {
+    fromBackup: false,
+    at: '',
+    volumes: [],
+    snapshots,
+    master: '',
+    open: [],
+    downloadOnly: false,
+  };
   yield* restoreSnapshotsHandler({ ...deps, peer }, `a backup of ${backup.app}`)(
     { app, to, wait, planOnly, ...selection },
     call,

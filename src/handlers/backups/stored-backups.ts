@@ -6,7 +6,7 @@ import { recordSchema } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { type AppBackup, appBackupsOf } from './backup.ts';
 import { withRenamesInTags } from './rename-tags.ts';
-import type { Restic } from './restic/restic.ts';
+import type { Restic, ResticSnapshot } from './restic/restic.ts';
 import { clusterTag, type OpenBackupStore } from './store/store.ts';
 
 interface RenameOptions {
@@ -23,13 +23,14 @@ export async function listStoredBackups(
   { settings, repository }: OpenBackupStore,
   signal: AbortSignal,
   options: RenameOptions = {},
-): Promise<{ backups: AppBackup[]; renames: AppRename[] }> {
+): Promise<{ backups: AppBackup[]; renames: AppRename[]; snapshots: ResticSnapshot[] }> {
   const tag = clusterTag(settings);
   const snapshots = await restic.list(repository, signal, tag);
   const recorded = await loadRenames(kv, signal, options);
   return {
     backups: appBackupsOf(snapshots, settings, recorded),
     renames: withRenamesInTags(recorded, snapshots, tag),
+    snapshots,
   };
 }
 

@@ -30,7 +30,8 @@ import { type SecretId, secretIdOf, secretPathOf, type Vault } from '../../secre
 import type { BackupClockCheck } from '../backup.ts';
 import type { Restic } from '../restic/restic.ts';
 import { createBackupRetention } from '../store/retention.ts';
-import { type BackupStore, consulDataTag } from '../store/store.ts';
+import { type BackupStore, clusterTag, consulDataTag } from '../store/store.ts';
+import { assertWriter } from '../store/writer.ts';
 import { withMemoryDirectory } from './in-memory.ts';
 
 /**
@@ -145,6 +146,7 @@ export function createClusterBackups(deps: {
   const save: ClusterBackups['save'] = (signal) =>
     withMemoryDirectory({ node, memory, name: CLUSTER_APP_NAME }, async (directory) => {
       const { settings, repository } = await backupStore.open(signal);
+      assertWriter(settings, await restic.list(repository, signal, clusterTag(settings)));
       const { entries, sealed } = await read(signal);
       const pairs = entries.map(({ key, value }) => ({ key, value }));
       const text = JSON.stringify({ version: 1, entries: pairs }, null, 2);

@@ -19,7 +19,7 @@ import type { CaddyStorage } from '../../../proxy/certificates/storage.ts';
 import { validSiteHosts } from '../../../render/haproxy/domains.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
-import { assertSnapshotName } from '../../../volumes/snapshot-name.ts';
+import { assertSnapshotName, bySnapshotDate, FROM_BACKUP_LABEL } from '../../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../../volumes/store.ts';
 import { isVariableVersion, secretNameOfVersion, type Vault } from '../../secrets/index.ts';
 import {
@@ -33,6 +33,7 @@ import { renameTagsOf } from '../rename-tags.ts';
 import type { Repository, Restic, ResticOptions } from '../restic/restic.ts';
 import { createBackupRetention } from '../store/retention.ts';
 import { type BackupStore, clusterTag, type OpenBackupStore } from '../store/store.ts';
+import { assertWriter, writerTagsOf } from '../store/writer.ts';
 import { listStoredBackups } from '../stored-backups.ts';
 import { createBackupImages, releaseImagesSchema } from './images.ts';
 import { withMemoryDirectory } from './in-memory.ts';
@@ -246,6 +247,15 @@ export function createBackupContents(deps: {
       const work = () =>
         withMemoryDirectory({ node, memory, name: app }, async (directory) => {
           const { settings, repository } = await backupStore.open(signal);
+          // The parent only speeds up the scan, and the app's own renames are in its readable record.
+          const {
+            backups,
+            renames,
+            snapshots: stored,
+          } = await listStoredBackups(deps, { settings, repository }, signal, {
+            skipUnreadable: true,
+          });
+          assertWriter(settings, stored);
           const imagesRequest = {
             app,
             owner: record.owner || undefined,
@@ -269,15 +279,18 @@ export function createBackupContents(deps: {
             ...names.map((volume) => join('volumes', volume)),
             ...(hasRelease ? [join('release', basename(release))] : []),
           ];
-          // The parent only speeds up the scan, and the app's own renames are in its readable record.
-          const { backups, renames } = await listStoredBackups(deps, { settings, repository }, signal, {
-            skipUnreadable: true,
-          });
           const parent = backups.findLast((backup) => backup.app === app && backup.node === node)?.id;
           const version = record.settings?.variables?.version;
           const variableTags = version === undefined ? [] : [`${VARIABLES_TAG_PREFIX}${version}`];
           const renameTags = renameTagsOf(app, renames);
-          const tags = [app, clusterTag(settings), ...savedImages.tags, ...variableTags, ...renameTags];
+          const tags = [
+            app,
+            clusterTag(settings),
+            ...savedImages.tags,
+            ...variableTags,
+            ...renameTags,
+            ...writerTagsOf(settings),
+          ];
           const root = join(await realpath(directory), 'volumes');
           const exclude = excludedBackupPaths(record).map((path) => join(root, path));
           const { limit } = settings;
@@ -313,17 +326,36 @@ export function createBackupContents(deps: {
     const { signal, report } = options;
     const { volumes, at, targets } = backup;
     const names = backupSnapshotNames({ volumes: volumes.map((volume) => targets?.[volume] ?? volume), at });
-    const existing = new Set((await store.snapshots()).map(({ name }) => name));
+    const present = await store.snapshots();
+    const existing = new Set(present.map(({ name }) => name));
     const missing = volumes
       .map((volume, index) => ({ volume, name: assertSnapshotName(names[index] ?? '').name }))
       .filter(({ name }) => !existing.has(name));
     if (missing.length === 0) return;
     // Restic recreates the directories above the volumes.
     await onDisk(DOWNLOAD_DIR, async (directory) => {
-      for (const { volume } of missing) await createSubvolume(join(directory, volume), { signal });
+      // Restic compares each file with the backup, and downloads only the parts that differ.
+      const earlier = present.filter(
+        ({ mark, subvolume }) => mark === FROM_BACKUP_LABEL && subvolume.readonly,
+      );
+      const bases = missing.map(({ name }) =>
+        earlier
+          .filter((each) => each.volume === assertSnapshotName(name).volume)
+          .toSorted(bySnapshotDate)
+          .at(-1),
+      );
+      for (const [index, { volume }] of missing.entries()) {
+        const [base, target] = [bases[index], join(directory, volume)];
+        if (base) await snapshotSubvolume(store.snapshotPath(base.name), target, { readonly: false, signal });
+        else await createSubvolume(target, { signal });
+      }
       const include = missing.map(({ volume }) => `/volumes/${volume}`);
       report(formatSize(backup.bytes ?? 0));
-      await restic.load(repository, { id: backup.id, include, into: workRoot }, options);
+      await restic.load(
+        repository,
+        { id: backup.id, include, into: workRoot, deletesOthers: bases.some(Boolean) },
+        options,
+      );
       for (const { volume, name } of missing)
         await snapshotSubvolume(join(directory, volume), store.snapshotPath(name), {
           readonly: true,

@@ -85,7 +85,13 @@ export interface Restic {
    */
   load(
     repository: ResticRepository,
-    input: { id: string; include: readonly string[]; into: string },
+    input: {
+      id: string;
+      include: readonly string[];
+      into: string;
+      /** Deletes the files inside the `include` paths that the snapshot does not have. */
+      deletesOthers?: boolean;
+    },
     options: ResticOptions & { isBackground?: boolean },
   ): Promise<void>;
   /**
@@ -357,9 +363,10 @@ export function createRestic({
       return statsSchema.parse(JSON.parse(stdout)).total_size;
     },
 
-    load: async (repository, { id, include, into }, { signal, isBackground = false }) => {
+    load: async (repository, { id, include, into, deletesOthers }, { signal, isBackground = false }) => {
       const includeFlags = include.flatMap((each) => ['--include', each]);
       const args = ['restore', id, '--quiet', '--sparse', '--target', into, ...includeFlags];
+      if (deletesOthers) args.push('--delete');
       await restore(repository, args, signal, isBackground).catch((thrown) => {
         // Apart from the lock, a restore only writes to this node.
         const kind = resticFailureOf(thrown)?.kind;

@@ -14,6 +14,7 @@ import { isBackupStoreFull } from '../restic/restic-errors.ts';
 import { loadRenames } from '../stored-backups.ts';
 import { readVerifiedBackupTime } from '../verification/verification-state.ts';
 import { type BackupStore, type BackupStoreSettings, consulDataTag } from './store.ts';
+import { assertWriter } from './writer.ts';
 
 /**
  * Applies the retention patterns. It never removes the newest backup of an app, the last verified
@@ -95,6 +96,7 @@ export function createBackupRetention(deps: {
   async function forget(apps: readonly string[] | 'all', lockWaitMs: number, signal: AbortSignal) {
     const { settings, repository } = await backupStore.open(signal);
     const snapshots = await restic.list(repository, signal);
+    assertWriter(settings, snapshots);
     const renames = await loadRenames(kv, signal);
     const backedUp = appBackupsOf(snapshots, settings, renames).map(({ app }) => app);
     const names = apps === 'all' ? [CLUSTER_APP_NAME, ...backedUp] : apps;

@@ -34,8 +34,8 @@ export function setBackupStoreHandler({
 }: Pick<BackupDeps, 'backups' | 'logger'>): RpcHandlers['Cluster']['SetBackupStore'] {
   return async ({ limit, between, zone, ...change }, { signal, caller }) => {
     if (change.url === 'off') {
-      const { every, prove, keep, adopt } = change;
-      if (every || prove || keep || between || adopt || limit !== undefined)
+      const { every, prove, keep, adopt, readOnly } = change;
+      if (every || prove || keep || between || adopt || readOnly || limit !== undefined)
         throw new CoveyError(
           'invalid',
           '`off` removes the backup store, so it cannot be used with other options.',
@@ -58,6 +58,6 @@ export function setBackupStoreHandler({
 
 function replyOf(settings: BackupStoreSettings | undefined): BackupStoreReply {
   if (settings === undefined) return {};
-  const { url, every, prove, keep, limit, hours, changed, by } = settings;
-  return { url, every, prove, keep, limit, between: hours ? formatHours(hours) : '', changed, by };
+  const { url, every, prove, keep, limit, hours, changed, by, readOnly = false } = settings;
+  return { url, every, prove, keep, limit, between: hours ? formatHours(hours) : '', changed, by, readOnly };
 }

@@ -18,15 +18,25 @@ import { isDirectory, withTemporaryDirectory } from '../../../lib/files.ts';
 import { shellQuote } from '../../../lib/shell-quote.ts';
 import type { Vault } from '../../secrets/index.ts';
 import { assertBackupStoreUrl } from '../restic/repository.ts';
-import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from '../restic/restic.ts';
+import {
+  BACKUP_STORE_CREDENTIALS,
+  type Repository,
+  type Restic,
+  type ResticSnapshot,
+} from '../restic/restic.ts';
 import { resticFailureOf } from '../restic/restic-errors.ts';
 import { sftpPortHint } from '../restic/sftp-hints.ts';
+import { assertWriter, nextClaimIn, writerTagsOf } from './writer.ts';
 
 /** The value of `covey/backup-store`: the settings of the backup store, without its secrets. */
 const settingsSchema = z.looseObject({
   url: z.string(),
   /** This cluster's ID in the repository. It keeps other clusters from claiming these backups. */
   cluster: z.string(),
+  /** The claim with which this cluster has adopted the repository. See writer.ts. */
+  writer: z.string().optional(),
+  /** The repository belongs to another cluster, whose ID is `cluster`. */
+  readOnly: z.boolean().optional(),
   /** The name of the secret that contains the password and the store's credentials. */
   secret: z.string(),
   /** The interval between two backups of an app, or `off` for manual backups only. */
@@ -78,7 +88,12 @@ export interface BackupStoreChange {
   hours?: Hours | null | undefined;
   /** Takes over the backups of another cluster as this cluster's own. */
   adopt: boolean;
+  /** Only reads the backups of another cluster. */
+  readOnly?: boolean;
 }
+
+/** A cluster's place in a repository. */
+type Membership = Pick<BackupStoreSettings, 'cluster' | 'writer' | 'readOnly'>;
 
 /** The settings of the backup store, and its repository with the secrets. */
 export interface OpenBackupStore {
@@ -156,22 +171,32 @@ export function createBackupStore(deps: {
   }
 
   /** Writes a small snapshot, which tests write access and tags the repository with the cluster. */
-  async function testWrite(repository: Repository, cluster: string, signal: AbortSignal): Promise<void> {
+  async function testWrite(
+    repository: Repository,
+    { cluster, writer }: Membership,
+    signal: AbortSignal,
+  ): Promise<void> {
     await mkdir(workDir, { recursive: true, mode: 0o700 });
     return await withTemporaryDirectory(join(workDir, 'try-'), async (directory) => {
       await writeFile(join(directory, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
       const source = { directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
       const options = { signal, lockWaitMs: 0, isProbe: true };
-      await restic.save(repository, { ...source, tags: [clusterTag({ cluster })] }, options);
+      await restic.save(
+        repository,
+        { ...source, tags: [clusterTag({ cluster }), ...writerTagsOf({ writer })] },
+        options,
+      );
     });
   }
 
-  /** Opens or creates the repository, and returns the ID that the cluster has in it. */
+  /** Opens or creates the repository, and returns the cluster's place in it. */
   async function prepareRepository(
     repository: Repository,
-    { own: ownId, adopt }: { own: string | undefined; adopt: boolean },
+    { old, adopt, readOnly }: { old: Membership | undefined } & Pick<BackupStoreChange, 'adopt' | 'readOnly'>,
     signal: AbortSignal,
-  ): Promise<{ cluster: string; warnings: string[] }> {
+  ): Promise<{ membership: Membership; warnings: string[] }> {
+    const own = old?.readOnly ? undefined : old;
+    const ownId = own?.cluster;
     // Restic would create the directory, possibly inside the peer's container, where it would not
     // last.
     if (repository.url.startsWith('/') && !(await isDirectory(repository.url)))
@@ -179,35 +204,32 @@ export function createBackupStore(deps: {
         hint: `Create it and mount it into the peer's container on every node. See docs/guides/backups.md, "Store types and credentials".`,
       });
     const exists = await restic.exists(repository, signal);
-    if (!exists) await restic.create(repository, signal);
+    if (!exists && !readOnly) await restic.create(repository, signal);
     const snapshots = exists ? await restic.list(repository, signal) : [];
-    const others = snapshots.filter(({ tags }) =>
-      tags.some((tag) => tag.startsWith(CLUSTER_TAG_PREFIX) && tag !== `${CLUSTER_TAG_PREFIX}${ownId}`),
-    );
-    const last = others.at(-1);
+    if (readOnly) return { membership: readerIn(repository.url, snapshots), warnings: [] };
+    const last = snapshots.findLast((each) => ![undefined, ownId].includes(clusterIdOf(each)));
     if (last && !adopt) {
       const when = new Date(last.at).toISOString().slice(0, 10);
       throw new CoveyError(
         'refused',
         `${repository.url} contains backups of another cluster. The newest one was created on ${when} by its node ${last.host}.`,
         {
-          hint: 'Use another URL. If that cluster no longer exists, or to restore its apps in this cluster, use `--adopt` to take over its backups.',
+          hint: 'Use another URL. To restore its apps in this cluster, use `--read-only`. If that cluster no longer exists, use `--adopt` to take over its backups.',
         },
       );
     }
-    const cluster =
-      last?.tags.find((tag) => tag.startsWith(CLUSTER_TAG_PREFIX))?.slice(CLUSTER_TAG_PREFIX.length) ??
-      ownId ??
-      randomUUID();
+    const cluster = (last && clusterIdOf(last)) ?? ownId ?? randomUUID();
+    const membership = { cluster, writer: adopt ? nextClaimIn(snapshots) : own?.writer };
+    assertWriter({ url: repository.url, ...membership }, snapshots);
     try {
-      await testWrite(repository, cluster, signal);
-      return { cluster, warnings: [] };
+      await testWrite(repository, membership, signal);
+      return { membership, warnings: [] };
     } catch (thrown) {
       const kind = resticFailureOf(thrown)?.kind;
       const hasBackups = snapshots.some(({ tags }) => tags.includes(clusterTag({ cluster })));
       if (!hasBackups || kind === undefined || !(adopt || kind === 'full' || kind === 'locked')) throw thrown;
       const { message } = asCoveyError(thrown);
-      return { cluster, warnings: [`Backups can be restored, but a test write failed: ${message}`] };
+      return { membership, warnings: [`Backups can be restored, but a test write failed: ${message}`] };
     }
   }
 
@@ -221,30 +243,48 @@ export function createBackupStore(deps: {
     },
 
     set: async (change, by, signal) => {
-      const { url, password, credentials, every, prove: verifyInterval, keep, limit, hours, adopt } = change;
+      const {
+        url,
+        password,
+        credentials,
+        every,
+        prove: verifyInterval,
+        keep,
+        limit,
+        hours,
+        adopt,
+        readOnly,
+      } = change;
+      if (readOnly && (adopt || url === ''))
+        throw new CoveyError('invalid', '`--read-only` needs a URL, and cannot be used with `--adopt`.');
       for (const interval of [every, verifyInterval]) if (interval !== '') parseInterval(interval);
       if (keep !== '') parseRetention(keep);
       const { settings: old, index } = await read(signal);
       if (url === '' && old === undefined) throw noBackupStore();
       const warnings: string[] = [];
-      let location = old && { url: old.url, cluster: old.cluster, secret: old.secret };
+      let location = {};
+      const prepare = async (repository: Repository) => {
+        const prepared = await prepareRepository(
+          repository,
+          { old, adopt, ...(readOnly && { readOnly }) },
+          signal,
+        );
+        warnings.push(...prepared.warnings);
+        return { writer: undefined, readOnly: undefined, ...prepared.membership };
+      };
       if (url !== '') {
         assertBackupStoreUrl(url);
         assertCredentials(password, credentials);
-        const prepared = await prepareRepository(
-          { url, password, credentials },
-          { own: old?.cluster, adopt },
-          signal,
-        );
+        const membership = await prepare({ url, password, credentials });
         const portHint = url === old?.url ? undefined : sftpPortHint(url);
-        warnings.push(...prepared.warnings, ...(portHint ? [portHint] : []));
+        if (portHint) warnings.push(portHint);
         // The secret gets a new name, so the current one stays valid until the settings refer to
         // this one.
         const secret = `backups-${randomUUID()}`;
         const value = Buffer.from(JSON.stringify({ password, credentials }));
         await vault.set({ app: CLUSTER_APP_NAME, name: secret }, value, by, signal);
-        location = { url, cluster: prepared.cluster, secret };
-      }
+        location = { url, secret, ...membership };
+      } else if (old && adopt) location = await prepare(await repositoryFor(old, signal));
       const next = settingsSchema.parse({
         ...DEFAULT_SETTINGS,
         ...old,
@@ -280,6 +320,18 @@ export function createBackupStore(deps: {
       return old?.url;
     },
   };
+}
+
+const clusterIdOf = ({ tags }: ResticSnapshot): string | undefined =>
+  tags.find((tag) => tag.startsWith(CLUSTER_TAG_PREFIX))?.slice(CLUSTER_TAG_PREFIX.length);
+
+/** @throws CoveyError `not-found` if no cluster has used the repository */
+function readerIn(url: string, snapshots: readonly ResticSnapshot[]): Membership {
+  const cluster = snapshots.map(clusterIdOf).findLast(Boolean);
+  if (cluster !== undefined) return { cluster, readOnly: true };
+  throw new CoveyError('not-found', `${url} contains no backups of covey.`, {
+    hint: 'Check the URL. `covey backup store` prints it on the cluster that has created the backups.',
+  });
 }
 
 const changedConcurrently = (): CoveyError =>

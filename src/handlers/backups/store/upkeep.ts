@@ -44,7 +44,7 @@ export function upkeepDue(task: UpkeepTask, state: BackupState, now: number): nu
   const backups = [...state.last.values()];
   const retry = failed ? retryAt(failed, state.since, now) : undefined;
   const after = (at: number) => plausible(at, now) + INTERVAL_MS[task];
-  if (state.since === 0) return NEVER; // no store is configured
+  if (state.since === 0 || state.readOnly) return NEVER; // the cluster has no store of its own
   if (task === 'check') return retry ?? (backups.some((each) => each.good) ? after(good?.at ?? 0) : NEVER);
   if (isRetentionPending(state)) return retry ?? 0;
   if (!failed && recentlyBackedUp(state, now).length === 0) return NEVER;

@@ -22,9 +22,9 @@ export const repositoryAt = (url: string, credentials: Repository['credentials']
   credentials,
 });
 
-/** Listens on a free loopback port until the test ends. Returns the port. */
-export async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+/** Listens on a free port until the test ends. Returns the port. */
+export async function listen(server: Server, address = '127.0.0.1'): Promise<number> {
+  await once(server.listen(0, address), 'listening');
   onTestFinished(() => {
     server.close();
     server.closeAllConnections();
@@ -80,7 +80,7 @@ export async function resticFixture(options: Partial<Parameters<typeof createRes
 }
 
 /** Serves a directory by restic's REST protocol. `intercept` may delay or reject a request. */
-export async function restServer(directory: string) {
+export async function restServer(directory: string, address = '127.0.0.1') {
   const server = {
     url: '',
     intercept: async (_method: string, _path: string): Promise<number | undefined> => undefined,
@@ -116,6 +116,6 @@ export async function restServer(directory: string) {
   const http = createServer((request, response) => {
     respond(request, response).catch((error) => response.destroy(error));
   });
-  server.url = `rest:http://127.0.0.1:${await listen(http)}/`;
+  server.url = `rest:http://${address}:${await listen(http, address)}/`;
   return server;
 }

@@ -214,7 +214,7 @@ describe('the URL off', () => {
     expect(warnings).toEqual([expect.stringContaining(`\`covey backup store ${CHANGE.url} --adopt\``)]);
     expect(await handle({ url: 'off' })).toEqual({ warnings: [] });
     await handle({ adopt: true });
-    expect(kept.at(-1)?.tags).toEqual(kept[0]?.tags);
+    expect(kept.at(-1)?.tags).toEqual([kept[0]?.tags[0], expect.stringMatching(/^writer:000001:/)]);
   });
 
   it('is rejected together with another option', async () => {
