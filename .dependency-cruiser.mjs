@@ -133,6 +133,7 @@ const browserSafe = [
   'lib/setting-changes',
   'lib/shell-quote',
   'lib/site-hosts',
+  'lib/ui-links',
   'render/protection',
   'render/request-paths',
   'render/wildcards',

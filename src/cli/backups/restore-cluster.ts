@@ -1,5 +1,7 @@
 // `covey cluster restore`: sets up empty servers, and restores everything from a backup store.
+
 import type { Command } from 'commander';
+import { isInPeerImage } from '../../config/cli-environment.ts';
 import type { RestoreClusterReply__Output as RestoreClusterReply } from '../../generated/covey/v1/RestoreClusterReply.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { CoveyError, ignoreCode } from '../../lib/errors.ts';
@@ -41,6 +43,10 @@ export async function restoreCluster(
 ): Promise<void> {
   const options = command.optsWithGlobals<Options>();
   const json = isJson(command);
+  if (machines.length > 0 && isInPeerImage())
+    throw new CoveyError('refused', 'A node cannot set up servers, because it must not have the CA key.', {
+      hint: 'Run the command on your own machine, or omit the servers to restore into this cluster.',
+    });
   assertCanConfirm(options);
   const secrets = await interruptible((signal) => readStoreSecrets(url, signal));
   if (machines.length > 0) {

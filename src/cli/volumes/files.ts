@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { Command } from 'commander';
-import { projectOf } from '../../app/identity.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
 import type { FilesRequest } from '../../generated/covey/v1/FilesRequest.ts';
 import { formatSize } from '../../lib/bytes.ts';
@@ -53,8 +52,9 @@ export function filesCommand(): Command {
           const { connection, signal, json } = session;
           const app = await resolveAppName(typed, session, lookup);
           const named = await expandSnapshotTitles(session, app, options.snapshot ? [options.snapshot] : []);
+          // The peer rejects the snapshot of another volume.
           const isOfVolume = (name: string) =>
-            [`${volume}@`, `${projectOf(app)}_${volume}@`].some((prefix) => name.startsWith(prefix));
+            [`${volume}@`, `${name.split('_', 1)}_${volume}@`].some((each) => name.startsWith(each));
           const request = {
             ...options,
             app,

@@ -3,7 +3,7 @@ import { ifAvailable } from '../../cluster/memory.ts';
 import type { NotificationResult } from '../../generated/covey/v1/NotificationResult.ts';
 import { asCoveyError, nodeNotFoundError } from '../../lib/errors.ts';
 import type { RpcHandlers } from '../../rpc/handler.ts';
-import type { AccessFeature } from '../access/feature.ts';
+import type { AccessFeature } from '../access/index.ts';
 import type { Core, Feature } from '../feature.ts';
 import type { StatusFeature } from '../status/index.ts';
 import { EVENT_ACCESS_RULES } from './rules.ts';

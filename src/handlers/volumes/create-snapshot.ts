@@ -53,6 +53,6 @@ async function assertTitleUnused(
   const all = replies.flatMap(({ snapshots }) => snapshots.flatMap((each) => parseSnapshotName(each) ?? []));
   if (!all.some((each) => titleOf(each)?.title === title)) return;
   throw new CoveyError('conflict', `${name} already has a snapshot named ${title}.`, {
-    hint: `Choose another name, or run \`covey snapshot remove ${shellQuote(name)} ${title}\`.`,
+    hint: `Choose another name, or run \`covey snapshot remove ${shellQuote(name)} ${shellQuote(title)}\`.`,
   });
 }

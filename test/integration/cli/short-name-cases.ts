@@ -49,6 +49,7 @@ export const appParameters: Readonly<Record<string, string>> = {
   'move app': 'move APP --to node2',
   'app outdated app': 'app outdated APP',
   'port-forward app': 'port-forward APP 0:db:5432',
+  'app open app': 'app open APP',
   'app preview app': 'app preview APP feature',
   'cluster records app': 'cluster records accept APP --yes',
   'app releases app': 'app releases APP',

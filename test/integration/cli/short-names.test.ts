@@ -83,6 +83,9 @@ async function run(
     async *Link({ app: client, target }) {
       yield select(client, target);
     },
+    async *OpenMoment(request) {
+      yield { ...select(request.app), outcome: { app: preview.name } };
+    },
     Rollback: stream,
     Rename: stream,
     Restart: stream,
@@ -169,6 +172,7 @@ describe('an app that no longer exists', () => {
     'app history shop',
     'cluster records restore shop --yes',
     'backup restore shop --yes',
+    'app open shop',
     'secret list shop',
     'snapshot list shop',
   ])('is found by covey %s, although its preview still exists', async (line) => {

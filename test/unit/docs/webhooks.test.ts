@@ -4,6 +4,7 @@ import { root } from '../../../docs/generate/root.ts';
 import { CLUSTER_EVENT_KINDS } from '../../../src/handlers/events/detect/cluster-event.ts';
 import { diffObservations } from '../../../src/handlers/events/detect/diff.ts';
 import { operationFinishedEvent } from '../../../src/handlers/events/detect/operations.ts';
+import { pageOfEvent } from '../../../src/handlers/events/webhooks/links.ts';
 import { member, observation } from '../handlers/events/detect/observations.ts';
 
 const page = readFileSync(`${root}docs/reference/events.md`, 'utf8');
@@ -61,6 +62,12 @@ test('the JSON examples in the events reference match the events that are sent',
     ),
   ];
   expect(examples).toEqual(
-    sent.map((each, at) => ({ id: expect.any(String), from: `node${at + 1}`, app: '', ...each })),
+    sent.map((each, at) => ({
+      id: expect.any(String),
+      from: `node${at + 1}`,
+      app: '',
+      link: `https://covey.example.com/${pageOfEvent(each)}`,
+      ...each,
+    })),
   );
 });

@@ -20,7 +20,7 @@ import { dataToCopy } from './preview.ts';
 import type { DeployDeps, ResolveSpec } from './stages.ts';
 
 /** The copy of a link's target, before it is deployed. */
-export interface LinkedCopy {
+interface LinkedCopy {
   target: NamedRecord;
   identity: Identity;
   label: string;
