@@ -146,6 +146,16 @@ const staticFiles: Plugin = {
   },
 };
 
+/** Joins the modules that every command of the CLI loads, with their imports. Each file costs about 0.7 ms. */
+const commonChunks = [
+  {
+    name: 'basics',
+    priority: 2,
+    test: /src[\\/](lib[\\/](errors|version|redact|output-block)|cli[\\/](exit|output|suggestions|global-options))\.ts$/,
+  },
+  { name: 'session', priority: 1, test: /src[\\/]cli[\\/](session|names[\\/](resolve|optional-app))\.ts$/ },
+];
+
 const program = defineConfig({
   input: {
     covey: 'src/cli/main.ts',
@@ -155,7 +165,7 @@ const program = defineConfig({
   platform: 'node',
   transform: { target: 'node26', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
   plugins: [withoutSsh, lazyBuiltinExports, parsedProtoFiles, modulePaths, ascii, licences],
-  output: { dir: 'dist', cleanDir: true, comments: false },
+  output: { dir: 'dist', cleanDir: true, comments: false, codeSplitting: { groups: commonChunks } },
 });
 
 /** The web UI. It must be built after `program`, which empties `dist`. */

@@ -7,7 +7,7 @@ import { type LogEntry, toEntry } from './entries.ts';
 import type { LogQuery } from './query.ts';
 
 /** A pattern with back references can take years, and one with nested counts gigabytes. */
-const LIMITS = { timeoutMs: 100_000, memoryKib: 1024 * 1024 };
+const LIMITS = { timeoutMs: 100_000, memoryKib: 512 * 1024 };
 
 const GREP = 'grep --text --ignore-case --extended-regexp --line-number --before-context=1 --regexp "$1"';
 const GREP_FAILED = 2;
@@ -59,6 +59,35 @@ export async function* grepEntries(
   } finally {
     done.abort();
     await child;
+  }
+}
+
+/** Fewer files take less time to search than another process takes to start. */
+const MIN_FILES_TO_SPLIT = 8;
+
+/** Like `grepEntries`. With a pattern, a second process searches the later half of the files meanwhile. */
+export async function* grepFiles(
+  files: readonly string[],
+  query: LogQuery,
+  signal: AbortSignal,
+): AsyncGenerator<LogEntry[], string> {
+  if (query.pattern === '' || files.length < MIN_FILES_TO_SPLIT)
+    return yield* grepEntries({ files }, query, signal);
+  const middle = Math.ceil(files.length / 2);
+  const done = new AbortController();
+  const later = grepEntries({ files: files.slice(middle) }, query, AbortSignal.any([signal, done.signal]));
+  const started = later.next();
+  // Its error is thrown below, unless the first half has failed too or the consumer has stopped.
+  const settled = Promise.allSettled([started]);
+  try {
+    const errors = yield* grepEntries({ files: files.slice(0, middle) }, query, signal);
+    const first = await started;
+    if (!first.done) yield first.value;
+    return [errors, first.done ? first.value : yield* later].filter(Boolean).join('\n');
+  } finally {
+    done.abort();
+    await settled;
+    await later.return('');
   }
 }
 

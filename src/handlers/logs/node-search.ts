@@ -8,7 +8,7 @@ import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { LogArchive, LogSource, Segment } from './archive.ts';
 import type { LogCollector } from './collector.ts';
 import { createRequestFinder, flagOf, formatEntries, isPartial, type LogEntry } from './entries.ts';
-import { grepEntries } from './grep.ts';
+import { grepEntries, grepFiles } from './grep.ts';
 import { type LogQuery, parseLogQuery } from './query.ts';
 import { createRequestAppFinder } from './request-apps.ts';
 import { createRequestTotals } from './request-totals.ts';
@@ -38,7 +38,7 @@ function createSearch({ node, engine }: NodeSearchDeps, query: LogQuery, signal:
   async function* batchesOf(segments: readonly Segment[]): AsyncGenerator<LogEntry[]> {
     const newestFirst = segments.filter(overlaps).toReversed();
     const files = newestFirst.flatMap(({ path, bytes }) => (bytes > 0 ? path : []));
-    const search = grepEntries({ files }, query, signal);
+    const search = grepFiles(files, query, signal);
     let [batch, passed]: [LogEntry[], number] = [[], 0];
     // A gap matters only if the search gets that far.
     const passSegmentsAfter = (at: number) => {

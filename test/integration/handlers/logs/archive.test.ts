@@ -194,3 +194,27 @@ it("archives the requests in Caddy's output without their queries, also if Docke
     { path: '/cart', status: 200 },
   ]);
 });
+
+it('searches many files with two processes, and keeps their order, the limit and the errors', async () => {
+  for (let minute = 0; minute < 12; minute += 1) {
+    const time = entryTimeOf((START + minute * 60_000) * 1_000);
+    const texts = [`match ${minute}`, 'other', ...(minute === 2 ? ['only early'] : [])];
+    await archive.add(
+      shop,
+      SOURCE,
+      texts.map((text) => ({ time, flag: 'o', text })),
+    );
+  }
+  await write('a', '');
+  const all = Array.from({ length: 12 }, (_, minute) => `match ${minute}`);
+  expect(await search({ pattern: 'match' })).toEqual(all);
+  expect(await search({ pattern: 'match', tail: 2 })).toEqual(all.slice(-2));
+  expect(await search({ pattern: 'early' })).toEqual(['only early']);
+  expect(await search({ pattern: 'absent' })).toEqual([]);
+  await expect(search({ pattern: '(' })).rejects.toThrow('The pattern is not valid');
+  await writeFile((await archive.list(shop))[0]?.path ?? '', 'damaged');
+  expect(await search({ pattern: 'match' })).toEqual([
+    expect.stringContaining('may be missing'),
+    ...all.slice(1),
+  ]);
+});
