@@ -132,7 +132,9 @@ it('three new machines restore everything from the backup store, and no backed-u
   expect(restoreOutput).toContain('Restored 3 of 3 apps.');
   expect((await requestVia('node1', { host: HOST, path: '/notes' })).status).toBe(503);
   await must('node2', 'covey', 'app', 'maintenance', 'off', app.name);
-  const { body } = await requestVia('node1', { host: HOST, path: '/notes' });
+  const notes = () => requestVia('node1', { host: HOST, path: '/notes' });
+  await expect.poll(notes, WAIT).toMatchObject({ status: 200 });
+  const { body } = await notes();
   log(`restored ${Math.round(performance.now() - startedAt)} ms after the new machines were ready`);
 
   const rows = new Set(JSON.parse(body).map(({ text }: { text: string }) => text));

@@ -19,6 +19,10 @@ import {
 
 /** The name of Caddy's internal CA, both for its directory and as an issuer. */
 const LOCAL = 'local';
+
+export const isInternalCertificate = ({ issuer }: Pick<SiteCertificate, 'issuer'>): boolean =>
+  issuer === LOCAL;
+
 const CA_PATH = ['pki', 'authorities', LOCAL] as const;
 
 /** How to retry reading a certificate while Caddy is replacing its files one by one. */

@@ -15,7 +15,7 @@ import { CoveyError } from '../../../lib/errors.ts';
 import { pathExists } from '../../../lib/files.ts';
 import { warningDetailsSchema } from '../../../lib/warning-schema.ts';
 import { createWarning, warningFields } from '../../../lib/warnings.ts';
-import type { CaddyStorage } from '../../../proxy/certificates/storage.ts';
+import { type CaddyStorage, isInternalCertificate } from '../../../proxy/certificates/storage.ts';
 import { validSiteHosts } from '../../../render/haproxy/domains.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from '../../../volumes/btrfs.ts';
 import { createKeyedLock } from '../../../volumes/keyed-lock.ts';
@@ -387,8 +387,9 @@ export function createBackupContents(deps: {
         await vault.set({ ...holder, name }, value, 'covey: restore', signal);
       }
       const certificatesJson = await readFile(join(directory, 'certificates.json'), 'utf8');
+      // Another cluster has another root CA, and Caddy issues an internal certificate at once.
       for (const each of z.array(certificateSchema).parse(JSON.parse(certificatesJson)))
-        await certificates.store(each);
+        if (!isInternalCertificate(each)) await certificates.store(each);
       const releaseOf = (name: string) => basename(deployDirectory(deployRoot, name, record));
       const names = { saved: releaseOf(savedNameOf(backup)), release: releaseOf(app) };
       await loadRelease(repository, { id, ...names }, options);
