@@ -34,8 +34,8 @@ export interface MomentCopy {
   moment: Moment;
   identity: Identity;
   label: string;
-  /** In Unix milliseconds. 0 for the copy of a link's target, which is removed with the copy that it `serves`. */
-  until: number;
+  /** Starts after the download. 0 for the copy of a link's target, which is removed with the copy that it `serves`. */
+  lifetimeMs: number;
   serves?: string;
   protection: { access: string; password: string };
   /** The node for a backup. If empty, covey chooses it. */
@@ -75,7 +75,7 @@ async function resolveMomentSpec(
   state: LockedAppState,
   copy: MomentCopy,
 ): Promise<ReleaseSpec> {
-  const { original, moment, identity, label, until, serves } = copy;
+  const { original, moment, identity, label, lifetimeMs, serves } = copy;
   if (state.existing)
     throw new CoveyError(
       'conflict',
@@ -88,7 +88,7 @@ async function resolveMomentSpec(
     describePreview(
       { name: original.name, record: { ...original.record, domains } },
       { ...identity, record: undefined },
-      { label, until, rehearsalId: operation.requestId },
+      { label, until: lifetimeMs && Date.now() + lifetimeMs, rehearsalId: operation.requestId },
       Date.now(),
     );
   describe([]); // A refusal precedes the download.

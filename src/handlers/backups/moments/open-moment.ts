@@ -71,7 +71,7 @@ export function openMomentHandler(deps: BackupDeps): RpcHandlers['Cluster']['Ope
               ...copy,
               original: await originalOf(deps, linked, found, signal),
               moment: found,
-              until: 0,
+              lifetimeMs: 0,
               protection: { access: '', password: '' },
               master,
             });
@@ -84,7 +84,7 @@ export function openMomentHandler(deps: BackupDeps): RpcHandlers['Cluster']['Ope
           moment,
           identity,
           label,
-          until: now + lifetimeMs,
+          lifetimeMs,
           protection: request,
           master,
           links: () => links(operation),
