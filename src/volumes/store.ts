@@ -142,8 +142,6 @@ export interface VolumeStore {
    * the newest snapshot. Errors: `not-found`.
    */
   promote(snapshot: string, options?: BtrfsOptions): Promise<string>;
-  /** Copies all of these plain snapshots, or none, under their names with a label. Returns the new names. */
-  copyWithLabel(snapshots: readonly string[], label: string, options?: BtrfsOptions): Promise<string[]>;
   /** Creates a writable copy of a live volume. Errors: `not-found`, `conflict` if `to` exists. */
   clone(volume: string, to: string, options?: BtrfsOptions): Promise<void>;
 }
@@ -361,23 +359,6 @@ export async function openVolumeStore(root: string): Promise<VolumeStore> {
           sources.set(volume, snapshotPath(await resolveSnapshot(volume, name)));
         return snapshotPathsAsSet(sources, options);
       });
-    },
-
-    async copyWithLabel(names, label, { signal } = {}) {
-      const copyOf = (name: string) => `${name}@+${label}`;
-      const created: string[] = [];
-      const copyAll = async () => {
-        for (const name of names) {
-          await snapshotSubvolume(snapshotPath(name), snapshotPath(copyOf(name)), { readonly: true, signal });
-          created.push(copyOf(name));
-        }
-      };
-      const volumes = names.map((name) => assertSnapshotName(name).volume);
-      await allLocked(volumes, copyAll, signal).catch(async (thrown: unknown) => {
-        for (const name of created) await deleteSubvolume(snapshotPath(name));
-        throw thrown;
-      });
-      return created;
     },
 
     async markLaterAsDiverged(snapshot) {

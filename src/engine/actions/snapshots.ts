@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { Container } from '../../docker/engine.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { VolumeStore } from '../../volumes/store.ts';
 import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
@@ -7,6 +8,7 @@ import { snapshotResult } from '../results.ts';
 import type { ReportStepProgress } from './action.ts';
 import { isCurrentDataKept, keepCurrentData } from './current-data.ts';
 import { defineNodeStep } from './kind.ts';
+import { copyToSafetySnapshot } from './last-state.ts';
 import {
   countersField,
   keptDataSchema,
@@ -154,15 +156,35 @@ export const keepStep = defineNodeStep({
         await sets.create(mandate.app, volumes, { signal, report, isManual: action.isManual }),
       );
     else for (const volume of volumes) snapshots[volume] = await store.snapshot(volume, { signal });
-    if (action.label === undefined) return reportSet(snapshots, report);
-    const copies = await store.copyWithLabel(Object.values(snapshots), action.label, { signal });
     return reportSet(
-      Object.fromEntries(copies.map((name) => [assertSnapshotName(name).volume, name])),
+      action.label ? await labeledCopiesOf(store, snapshots, action.label, signal) : snapshots,
       report,
     );
   },
   undo: null,
 });
+
+/** Copies all snapshots or none, because a restore by their name would otherwise replace only some volumes. */
+async function labeledCopiesOf(
+  store: VolumeStore,
+  snapshots: Readonly<Record<string, string>>,
+  label: string,
+  signal: AbortSignal,
+): Promise<Record<string, string>> {
+  const copies: Record<string, string> = {};
+  try {
+    for (const [volume, name] of Object.entries(snapshots)) {
+      const copy = await copyToSafetySnapshot(store, name, label, signal);
+      if (copy === undefined)
+        throw new CoveyError('not-found', `Snapshot ${name} was deleted before it got its name.`);
+      copies[volume] = copy;
+    }
+    return copies;
+  } catch (thrown) {
+    for (const copy of Object.values(copies)) await store.removeSnapshot(copy);
+    throw thrown;
+  }
+}
 
 /**
  * Makes restored snapshots the newest of their volumes by name, because replication and failover

@@ -154,7 +154,9 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     restore: (overrides: Partial<RestoreRequest__Output> = {}) =>
       Array.fromAsync(restoreSnapshotsHandler(deps)({ ...defaults, ...overrides }, call)),
     snapshot: (overrides: Partial<SnapshotRequest__Output> = {}) =>
-      Array.fromAsync(snapshotHandler(deps)({ ...defaults, stop: false, ...overrides }, call)),
+      Array.fromAsync(
+        snapshotHandler(deps)({ ...defaults, stop: false, title: '', lifetime: '', ...overrides }, call),
+      ),
     clone: (overrides: Partial<CloneRequest__Output> = {}) =>
       Array.fromAsync(cloneHandler(deps)({ ...defaults, volume: 'db', ...overrides }, call)),
     /** Runs the recovery of the interrupted operation, as another peer would. */
